@@ -43,8 +43,8 @@ With --dir and no NAME it reads the program that runs by itself with that --dir,
 and no NAME it reads a file. Neither needs a cluster.
 
 Reading changes no result, and does not pause the topology. So a listing of one that runs is not of one moment; that of a
-savepoint is. State is data, so on a cluster this needs the role operate, as tap does. There a task that has failed or
-keeps crashing is restored for the question, and the topology reads no input meanwhile.
+savepoint is. State is data, so on a cluster this needs the role operate, as tap does. A task that keeps failing, or on a
+cluster has failed, is restored for the question, and the topology reads no input meanwhile.
 
 The exit status is 7 if the step holds nothing of KEY.`,
 		Example: `  askback state wordcount

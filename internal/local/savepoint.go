@@ -55,6 +55,7 @@ type request struct {
 	ctx              context.Context
 	blocks           chan []byte // the tasks wait while it is full
 	err              error       // when blocks is closed
+	park             string      // if set, it is no attempt, and asks only to park this operator; see askToPark
 }
 
 // Put implements savepoint.Store.
@@ -112,6 +113,9 @@ func (r *run) canSave() error {
 
 // serve answers a request.
 func (r *run) serve(ctx context.Context, q *request) {
+	if q = r.holdParked(ctx, q); q == nil || q.park != "" {
+		return
+	}
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	defer context.AfterFunc(q.ctx, func() { stop(context.Cause(q.ctx)) })()

@@ -2,9 +2,16 @@ package local
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"time"
 
+	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/internal/executor"
 	"github.com/askback/askback/internal/inspect"
+	"github.com/askback/askback/internal/lifecycle"
+	"github.com/askback/askback/internal/status/health"
+	"github.com/askback/askback/strategy"
 )
 
 // asked are the tasks of a run, as a look into their state asks them.
@@ -24,5 +31,61 @@ func (a asked) Ask(ctx context.Context, q *inspect.Question) (*inspect.Answer, e
 	if t == nil {
 		return nil, fmt.Errorf("topology %q has no task %.80s", a.plan.Name, q.Task)
 	}
-	return inspect.Reply(ctx, a.tasks[t.Number], q)
+	var answer *inspect.Answer
+	parks := false
+	policy := retry.Policy{Min: 10 * time.Millisecond, Max: 200 * time.Millisecond, For: 2 * askedFor}
+	policy.Again = func(err error) bool { return parks && errors.Is(err, executor.ErrNotRunning) }
+	err := retry.Do(ctx, policy, func() (err error) {
+		parks = a.askToPark(a.tasks[t.Number])
+		answer, err = inspect.Reply(ctx, a.tasks[t.Number], q)
+		return err
+	})
+	if errors.Is(err, executor.ErrNotRunning) {
+		err = fmt.Errorf("%w: ask again in a moment, or take a savepoint and read that", err)
+	}
+	return answer, err
+}
+
+// A task that fails again and again answers only while its operator is parked (ADR 0080).
+const (
+	askedFor          = 10 * time.Second // it stays so after a question: a command asks many
+	longestInspection = time.Minute      // so a script that polls does not stop the job for good
+)
+
+// askToPark has the operator of such a task parked, or kept so. It reports whether it is one.
+func (r *run) askToPark(e *executor.Executor) bool {
+	i := e.Info()
+	fails := lifecycle.InTrouble(&i.Task) && i.Problem != nil && i.Problem.Kind != health.Call
+	if r.strategy.Strategy != strategy.Backtrack || !fails && !r.orders.Load().Parked.Has(i.Alias.Operator) {
+		return false
+	}
+	select {
+	case r.requests <- &request{park: i.Alias.Operator}:
+	case <-time.After(100 * time.Millisecond): // the coordinator is busy
+	case <-r.ending:
+		return false
+	}
+	return true
+}
+
+// holdParked serves such requests until nobody asks any more. It returns one for a savepoint if that
+// comes meanwhile. The operators stay parked for it, and for nothing else that the coordinator does.
+func (r *run) holdParked(ctx context.Context, q *request) *request {
+	for limit := time.After(longestInspection); q != nil && q.park != "" && r.parks(); {
+		if next := r.life; !next.Parked.Has(q.park) {
+			next.Parked = next.Parked.With(q.park)
+			r.enter(next)
+		}
+		q = nil
+		select {
+		case q = <-r.requests:
+		case <-time.After(askedFor):
+		case <-limit:
+		case <-ctx.Done():
+		}
+	}
+	if q == nil {
+		r.enter(r.life.Abandon("", false).Next)
+	}
+	return q
 }

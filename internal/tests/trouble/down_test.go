@@ -137,3 +137,40 @@ func TestSinkThatIsDownMoves(t *testing.T) {
 		})
 	}
 }
+
+// The task cannot be restored while its output is down, unless it is parked. Afterwards the job goes on.
+func TestSinkThatIsDownIsInspected(t *testing.T) {
+	t.Parallel()
+	j, out := newJob(t), t.TempDir()
+	d := &depot{positions: map[string]string{}, buried: make(chan struct{}, 10)}
+	var running askback.Job
+	var restarts atomic.Bool
+	look := sync.OnceFunc(func() {
+		for _, err := range running.State(t.Context(), "out") {
+			if err != nil {
+				t.Error(err)
+			}
+		}
+		if err := running.Savepoint(t.Context(), filepath.Join(j.TempDir(), "saved")); err != nil {
+			t.Error(err)
+		}
+		d.mended.Store(true)
+		d.down.Store(false)
+	})
+	j.until = func() bool {
+		if restarts.Load() {
+			look()
+		}
+		d.Lock()
+		defer d.Unlock()
+		return d.mended.Load() && len(d.numbers) >= 58
+	}
+	j.must(d.program(j, "out", out, 1), askback.WithJob(&running), askback.OnProgress(func(p askback.Progress) {
+		for _, task := range p.Tasks {
+			if task.Problem != nil && task.Restarts > 1 {
+				restarts.Store(true)
+			}
+		}
+	}))
+	j.wantFiles(out, []string{"7", "43"})
+}
