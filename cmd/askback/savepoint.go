@@ -257,5 +257,10 @@ func checkSavepoint(ctx context.Context, s *session, f savepoint.File) error {
 			rows = append(rows, []string{step.Name, step.Role, fmt.Sprint(step.Tasks), numeral.Grouped(step.Entries), size(step.SizeBytes), strings.Join(tables, ", ")})
 		}
 		s.section([]string{"STEP", "ROLE", "TASKS", "ENTRIES", "SIZE", "STATE"}, rows)
+		for _, step := range v.Steps {
+			if step.InFlightTuples > 0 {
+				s.say("%s", flightText(step.InFlightTuples, step.Name))
+			}
+		}
 	})
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/askback/askback/internal/base/numeral"
 	"github.com/askback/askback/internal/cluster/view"
 	"github.com/askback/askback/internal/inspect"
 	"github.com/askback/askback/internal/jobdir"
@@ -129,17 +130,26 @@ func (l *looking) show(ctx context.Context, s *session, from inspect.Source, arg
 			return err
 		}
 	}
-	switch err = errors.Join(err, writeRows(out, table), out.Flush()); {
-	case err != nil:
+	if err = errors.Join(err, writeRows(out, table), out.Flush()); err != nil {
 		return err
+	}
+	waiting := inspect.InFlight(from, q.Step)
+	if waiting > 0 {
+		fmt.Fprintln(s.err, printable(flightText(waiting, q.Step)))
+	}
+	switch {
 	case cut:
 		fmt.Fprintf(s.err, "there is more than these %d: --limit 0 prints all\n", n)
 	case n == 0 && q.Key != nil:
 		return fmt.Errorf("step %q %w %.200q", q.Step, errNoKey, *q.Key)
-	case n == 0 && !l.json:
+	case n == 0 && waiting == 0 && !l.json:
 		s.say("step %q holds nothing", q.Step)
 	}
 	return s.failed
+}
+
+func flightText(tuples int64, step string) string {
+	return fmt.Sprintf("the savepoint holds %s in flight to step %q", numeral.Plural(int(tuples), "tuple"), step)
 }
 
 func (l *looking) steps(ctx context.Context, from inspect.Source, out *bufio.Writer, lines *json.Encoder) error {

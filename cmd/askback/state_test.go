@@ -34,7 +34,21 @@ func (words savedWords) Read(context.Context, []string) iter.Seq2[[]byte, error]
 			key := []byte(word)
 			w.Add(&savepoint.Entry{Step: "last", Table: "results", Form: "flat string", Hash: tuple.Hash(key), Key: key, Value: append([]byte{byte(len(key))}, key...)})
 		}
+		if len(words) == 0 {
+			m.Flights = []savepoint.Flight{{Link: savepoint.Link{From: "in", To: "last"}, ID: "0", Tuples: 809}}
+		}
 		w.End(m)
+	}
+}
+
+func TestTuplesInFlightAreShown(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "savepoint")
+	must.Get(savepoint.File(file).Write(t.Context(), savedWords{}))
+	for _, args := range [][]string{{"state", "--savepoint", file, "last"}, {"savepoint", "--check", file}} {
+		out, progress, err := compared(t.Context(), args...)
+		if err != nil || !strings.Contains(out+progress, `809 tuples in flight to step "last"`) || strings.Contains(out, "nothing") {
+			t.Errorf("%q: %v\n%s%s", args, err, out, progress)
+		}
 	}
 }
 

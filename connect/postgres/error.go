@@ -72,7 +72,7 @@ func (c *Config) whole(err error) error {
 	if !errors.As(err, new(*RejectedError)) || bolt.IsPermanent(err) {
 		return err
 	}
-	return bolt.Permanent(err)
+	return bolt.Permanent(fmt.Errorf("%w: repair the table or the program and resume, or give the sink DeadLetters or Drop", err))
 }
 
 // errAgain marks an error that the same transaction may not meet again.

@@ -123,8 +123,9 @@ func TestTypedSink(t *testing.T) {
 		s := begin(t, c, 1)
 		write(t, s, 1, "to", "be", "or")
 		_, err := s.Snapshot()
-		if !bolt.IsPermanent(err) || !strings.Contains(err.Error(), `refuses tuple fake.0>sink.0#2 with row (2, "be")`) {
-			t.Errorf("error %v, want one that names the row", err)
+		if !bolt.IsPermanent(err) || !strings.Contains(err.Error(), `refuses tuple fake.0>sink.0#2 with row (2, "be")`) ||
+			!strings.Contains(err.Error(), "give the sink DeadLetters") {
+			t.Errorf("error %v, want one that names the row and the remedy", err)
 		}
 		has(t, c, "")
 	})

@@ -124,7 +124,12 @@ func (e *editor) named(name string) (tables []*edited, err error) {
 			tables = append(tables, t)
 		}
 	}
-	if len(tables) == 0 {
+	switch {
+	case len(names) == 0:
+		return nil, fmt.Errorf("it keeps no state that can be edited; to give up tuples in flight to it, start with --drop-state %s", e.step.Name+savepoint.FlightSuffix)
+	case len(tables) == 0 && name == "":
+		return nil, fmt.Errorf("it has only %q: name the state to edit", names)
+	case len(tables) == 0:
 		return nil, fmt.Errorf("it has no state %.80q to edit, only %q", name, names)
 	}
 	return tables, nil

@@ -139,3 +139,14 @@ func (r *revisions) counts(e *savepoint.Entry, number uint64) bool {
 	id, within := r.identity(e)
 	return within && !e.Gone && r.last[id] <= number
 }
+
+// InFlight returns how many tuples wait for a step in a savepoint that has been read; 0 for any other source.
+func InFlight(from Source, step string) int64 {
+	s, ok := from.(*saved)
+	if !ok {
+		return 0
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.manifest.InFlightTo(step)
+}

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/savepoint"
@@ -281,7 +282,13 @@ func (r *run) commit(ctx context.Context) error {
 
 func (r *run) notMoved(err error) error {
 	if r.file != nil && r.stopped.Parting == "" {
-		return fmt.Errorf("%w\nno output was written: begin from savepoint %s again", err, r.opt.From)
+		first := ""
+		if errors.As(err, new(*bolt.TupleError)) {
+			first = "repair the program, or give the step Drop or DeadLetters, and "
+		} else if r.failed.Load() {
+			first = "remove the cause, and "
+		}
+		return fmt.Errorf("%w\nno output was written: %sbegin from savepoint %s again", err, first, r.opt.From)
 	}
 	return fmt.Errorf("%w\nno output was written, and the state has not moved: the earlier program can go on, and so can a changed one", err)
 }

@@ -138,7 +138,7 @@ func TestFromSavepoint(t *testing.T) {
 	must.Do(t, saveDir(t.Context(), first, file))
 	dir, from := askback.WithDir(t.TempDir()), askback.WithSavepoint(file)
 	_, err := version{tasks: 1, upTo: 200, failing: true, out: out}.run(t.Context(), dir, from)
-	says(t, err, "begin from savepoint "+file+" again")
+	says(t, err, ", and begin from savepoint "+file+" again")
 	for i, tasks := range []int{3, 3, 2} {
 		if report := (version{tasks: tasks, upTo: int64(200 + 100*i), out: out}).must(t, dir, from); report.Resumed != (i == 1) {
 			t.Errorf("run %d: resumed %t", i, report.Resumed)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/askback/askback/bolt"
@@ -41,6 +42,7 @@ func (s *step) describeSink(d *savepoint.Step) {
 	d.Stuck = s.stuck()
 	if w, ok := s.User.(savepoint.Named); ok {
 		d.Lasting = w.LastingName()
+		d.Connector, _, _ = strings.Cut(strings.TrimPrefix(fmt.Sprintf("%T", w), "*"), ".")
 	}
 }
 

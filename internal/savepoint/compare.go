@@ -110,6 +110,9 @@ func (c *comparison) unclaimed(old *Step) {
 func (c *comparison) suggest(old *Step) string {
 	var flags []string
 	for _, s := range c.now {
+		if s.Connector != old.Connector && s.Connector != "" && old.Connector != "" {
+			continue
+		}
 		if c.was != nil && c.was.Step(c.Was(s.Name)) == nil && s.Role == old.Role && s.Settings.Kind == old.Settings.Kind && (s.Unseen || s.holdsValues()) {
 			flags = append(flags, "--rename-state "+old.Name+"="+s.Name)
 		}

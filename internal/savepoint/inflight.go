@@ -55,6 +55,16 @@ func (m *Manifest) InFlight() (n int64) {
 	return n
 }
 
+// InFlightTo returns how many of them wait for a step.
+func (m *Manifest) InFlightTo(step string) (n int64) {
+	for _, f := range m.Flights {
+		if f.To == step {
+			n += f.Tuples
+		}
+	}
+	return n
+}
+
 func (m *Manifest) addFlights(more []Flight) {
 	for _, f := range more {
 		i, known := slices.BinarySearchFunc(m.Flights, f.ID, func(f Flight, id string) int { return strings.Compare(f.ID, id) })

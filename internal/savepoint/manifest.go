@@ -39,6 +39,8 @@ type Step struct {
 	Stuck string `json:"stuck,omitempty"`
 	// Lasting is the name under which a sink keeps its positions outside; see Named.
 	Lasting string `json:"lasting,omitempty"`
+	// Connector is the package of such a sink's writer. It only guides suggestions; "": unknown.
+	Connector string `json:"connector,omitempty"`
 	// Semantics stands for the Settings of an operator of package topology.
 	Semantics string `json:"semantics,omitempty"`
 	// Meaning tells what its state means beyond that.

@@ -63,6 +63,8 @@ type SavedStep struct {
 	Tables    []string `json:"tables"`  // the parts of its state; none: it keeps no state
 	Entries   int64    `json:"entries"` // one that changed while it was written counts again
 	SizeBytes int64    `json:"size_bytes"`
+
+	InFlightTuples int64 `json:"in_flight_tuples,omitempty"` // that wait for it
 }
 
 // OfResult returns the view of a handover that has ended.
@@ -82,7 +84,7 @@ func OfSavepoint(file savepoint.File, size int64, m *savepoint.Manifest) *Savepo
 	v := &Savepoint{File: string(file), SizeBytes: size, ID: m.ID, Topology: m.Topology, CreatedAt: m.Created.UTC(), Steps: []SavedStep{}}
 	for _, s := range m.Steps {
 		tables := each(s.Tables, func(t *savepoint.Table) *string { return &t.Name })
-		v.Steps = append(v.Steps, SavedStep{Name: s.Name, Role: string(s.Role), Tasks: s.Tasks, Tables: tables, Entries: s.Entries, SizeBytes: s.Bytes})
+		v.Steps = append(v.Steps, SavedStep{Name: s.Name, Role: string(s.Role), Tasks: s.Tasks, Tables: tables, Entries: s.Entries, SizeBytes: s.Bytes, InFlightTuples: m.InFlightTo(s.Name)})
 	}
 	return v
 }

@@ -123,6 +123,11 @@ func TestSinkThatIsDownMoves(t *testing.T) {
 			d.down.Store(false)
 			d.mended.Store(true)
 			if way == "replaced" {
+				top := stream.New("job")
+				stream.To(from[int](j, top, "in"), "file", files.Sink[int](filepath.Join(out, "file"), files.JSON()))
+				if err := j.run(top); err == nil || strings.Contains(err.Error(), "out=file") || !strings.Contains(err.Error(), "dead=file") {
+					t.Errorf("want a rename only for the same kind of sink, got %v", err)
+				}
 				r, err := askback.Run(t.Context(), d.program(j, "other", out, 1), askback.WithDir(j.dir), askback.WithDrain(drain, 0), askback.WithDropState("out"))
 				if err != nil || !strings.Contains(fmt.Sprint(r.Changes), "may hold some of the tuples in flight too") {
 					t.Errorf("got %+v, %v", r, err)

@@ -165,6 +165,7 @@ func TestLoadValues(t *testing.T) {
 		"entry 1 to load has the same key": {Step: "keep", Load: jsonEntries(`{"key":"a","value":{"Host":""}}`, `{"key":"a","value":{}}`)},
 		"holds nothing":                    {Step: "keep", DeleteKeys: []string{"a"}},
 		`no state "t"`:                     {Step: "keep", State: "t", Clear: true},
+		"keeps no state":                   {Step: "out", Clear: true},
 		`no step "kept"`:                   {Step: "kept", Clear: true},
 	} {
 		err := askback.EditSavepoint(t.Context(), file, file+"-new", edit)
@@ -258,6 +259,9 @@ func TestEditKeepsTuplesInFlight(t *testing.T) {
 	if n := must.Get(savepoint.File(file).Check(t.Context())).InFlight(); n != 1 {
 		t.Fatalf("%d tuples are in flight", n)
 	}
+	j.mustFail(program(2), "repair the program, or give the step Drop", j.anewFrom(file))
+	j.must(typed[int64](j, false, 2, nil), askback.WithSavepoint(file))
+	j.want("6")
 	j.must(program(2), j.edited(file, askback.StateEdit{Step: "keep", Load: jsonEntries(`{"key":"","value":3}`)}))
 	j.want("12")
 }
