@@ -133,3 +133,24 @@ func TestFreshRunAfterOneWithoutRecords(t *testing.T) {
 		t.Errorf("%v, with %v", err, out.all())
 	}
 }
+
+// eager is an output that takes a first record for granted.
+type eager struct{ *ledgerOutput[tick] }
+
+func (o eager) Commit(ctx context.Context, records []tick, position string) error {
+	_ = records[0]
+	return o.ledgerOutput.Commit(ctx, records, position)
+}
+
+func TestOutputThatNeedsRecordsRuns(t *testing.T) {
+	t.Parallel()
+	b, out := newBoard("a"), &ledger[tick]{positions: map[string]string{}, claims: map[string]int{}}
+	sink := connect.NewSink(func(task bolt.Task) (connect.Output[tick, tick], error) {
+		return eager{&ledgerOutput[tick]{ledger: out, task: task.Alias.String()}}, nil
+	}, connect.SinkOptions{})
+	b.add("a", 1, 2)
+	runUntil(t, copying(b.source(), sink), out, 2, true, askback.WithDir(t.TempDir()))
+	if want := []tick{{"a", 1}, {"a", 2}}; !slices.Equal(out.all(), want) {
+		t.Errorf("got %v, want %v", out.all(), want)
+	}
+}

@@ -145,7 +145,11 @@ func (w *Writer) Occupy(ctx context.Context) error {
 	if err := w.claim(w.Context()); err != nil || !w.vacant || !w.taken.Empty() {
 		return err
 	}
-	return w.send(ctx, w.conn, w.position(Position{}))
+	err := w.send(ctx, w.conn, w.position(Position{}))
+	if err != nil && !bolt.IsOutage(err) && !bolt.IsPermanent(err) {
+		return fmt.Errorf("%w: %w", errNeedsRecords, err)
+	}
+	return err
 }
 
 // mark returns what tells a position from each other one of its cell.

@@ -2,6 +2,8 @@ package sink
 
 import (
 	"context"
+	"errors"
+	"fmt"
 
 	"github.com/askback/askback/internal/stored/rules"
 )
@@ -15,6 +17,9 @@ type Occupier interface {
 	// Occupy commits a position without records, unless the task's own cell has one.
 	Occupy(ctx context.Context) error
 }
+
+// errNeedsRecords fails no task: an output of release 0.2 got no such commit unless its state moved.
+var errNeedsRecords = errors.New("a commit without records has failed")
 
 // Occupied reports whether the task's own cell must not be empty.
 func (r *Runtime) Occupied() bool { return r.occupied }
@@ -30,7 +35,11 @@ func (r *Runtime) planOccupation() {
 	}
 	r.move.Outage.Occupy = append(r.move.Outage.Occupy, func(ctx context.Context) error {
 		err := out.Occupy(ctx)
-		r.occupied = err == nil
+		if r.occupied = err == nil; errors.Is(err, errNeedsRecords) {
+			r.move.Warn(fmt.Sprintf("sink %q goes on, but may not notice a position that is removed, and cannot be upgraded or rescaled "+
+				"until its Commit takes an empty batch: %v", r.task.Alias.Operator, err))
+			return nil
+		}
 		return err
 	})
 }
