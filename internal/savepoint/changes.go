@@ -55,7 +55,7 @@ func (all Changes) Err() error {
 
 // Plain reports whether all state is simply kept.
 func (all Changes) Plain() bool {
-	return !slices.ContainsFunc(all, func(c Change) bool { return c.Action != Kept || c.Detail != "" })
+	return !slices.ContainsFunc(all, func(c Change) bool { return c.Action != Warning && (c.Action != Kept || c.Detail != "") })
 }
 
 // String returns the plan as all commands print it: a line for each change, in columns.

@@ -45,7 +45,7 @@ func (c *comparison) compare(old *Step, s *Declared) {
 		c.note(s.Name, Added, "Running: it first emits the result of each key that it has")
 	}
 	if old.TimeEnded {
-		c.note(s.Name, Kept, "but its input had ended, so %s. To go on from a history, declare the live source from the start", LostAtEnd(old.Settings))
+		c.note(s.Name, Warning, "its input had ended, so %s. To go on from a history, declare the live source from the start", LostAtEnd(old.Settings))
 	}
 	for i := range old.Tables {
 		c.compareTable(old, &old.Tables[i], s)
@@ -63,7 +63,9 @@ func (c *comparison) compare(old *Step, s *Declared) {
 	if c.ResetsTime(s.Clocks) && (s.Table("clock") != nil || s.Table("process.time") != nil) {
 		c.note(s.Name, Dropped, "its event time, which begins anew: a window that it has closed can be emitted again")
 	}
-	told := slices.ContainsFunc(c.all[first:], func(ch Change) bool { return ch.Action != Added && ch.Action != Dropped && ch.Action != Removed })
+	told := slices.ContainsFunc(c.all[first:], func(ch Change) bool {
+		return ch.Action != Added && ch.Action != Dropped && ch.Action != Removed && ch.Action != Warning
+	})
 	switch {
 	case told:
 	case !old.holdsValues() && s.holdsValues() && len(c.all) == first:
