@@ -118,7 +118,7 @@ func (c *Core) Idle() (work bool) {
 }
 
 // Turn is one turn for a caller that drives several cores on one goroutine: the time, if it is later, then Work, and Idle
-// if that had nothing to do. It reports whether Work had.
+// if that had nothing to do. It reports whether Work had, or has now.
 func (c *Core) Turn(now recovery.Tick) (busy bool) {
 	if now > c.now {
 		c.Tick(now)
@@ -127,7 +127,7 @@ func (c *Core) Turn(now recovery.Tick) (busy bool) {
 		busy = c.Work()
 	}
 	if !busy && c.err == nil {
-		c.Idle()
+		busy = c.Idle()
 	}
 	return busy
 }
