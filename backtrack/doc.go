@@ -163,6 +163,7 @@
 //     item at a time, unless it is known to have come further. So it never meets a tuple that it has failed at.
 //   - K2: a task without a record of its turns tells its source, item by item, what it needs for that.
 //   - K3: during the drain its sources send it all that they have, beyond their bounds. They are clean once it has received that.
+//     It is clean only when each has answered its hello, and so listens to no earlier incarnation.
 //   - K4: it may take a snapshot within its recorded turns. That holds the rest of the record.
 //
 // # Why it is right

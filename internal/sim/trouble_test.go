@@ -56,6 +56,8 @@ func TestDownAfterRestore(t *testing.T) {
 func TestTroubleFoundBefore(t *testing.T) {
 	for seed, what := range map[uint64]string{
 		16:   "a step after two flights is spread by a key that the later one does not carry",
+		99:   "a restored source hears only a zombie of its parked target",
+		100:  "an idle task begins a snapshot, and needs another turn",
 		201:  "a source waits for room in the log, which only time syncs",
 		1959: "after a drain a source says that it is idle, before it has looked for input",
 		3340: "a parked task has paid its debt, and still reports it",

@@ -15,6 +15,7 @@ type input struct {
 	askAt      recovery.Tick
 	askDelay   recovery.Tick
 	helloDelay recovery.Tick
+	knownTo    msgid.Incarnation // of the source, which has answered a hello; see unknown
 
 	recorded   msgid.Seq // recorded turns go up to here: the credit that a replaying task grants
 	written    msgid.Seq // the operator has written up to here outside; see short
@@ -126,23 +127,23 @@ func (m *machine) keepAhead(in *input, f channel.Frame) {
 	}
 }
 
-// wake returns the next moment at which tickInput has work; 0: never.
-func (in *input) wake(now recovery.Tick) (at recovery.Tick) {
+// inputWake returns the next moment at which tickInput has work; 0: never.
+func (m *machine) inputWake(in *input) (at recovery.Tick) {
 	if len(in.asked) > 0 {
 		at = in.askAt
 	}
-	if !in.Answered {
+	if !in.Answered || m.unknown(in) {
 		at = recovery.Sooner(at, in.HelloAt)
 	}
 	if in.overflowed {
-		at = now + 1
+		at = m.Now + 1
 	}
 	return at
 }
 
 // tickInput repeats a hello without answer, and an ASK without effect, with growing delay (T2).
 func (m *machine) tickInput(in *input) {
-	if !in.Answered && m.Now >= in.HelloAt {
+	if (!in.Answered || m.unknown(in)) && m.Now >= in.HelloAt {
 		m.hello(in)
 	}
 	if in.overflowed && in.ReadyBytes < m.HardBound { // frames above a hole make no room before it is filled
@@ -170,8 +171,13 @@ func (m *machine) onMark(in *input, sig *channel.Signal) {
 			in.Answered, in.Goal = true, in.Accepted
 		}
 		m.checkCaughtUp()
-		m.ack(in)
+		if m.ack(in); m.unknown(in) {
+			m.hello(in)
+		}
 		return
+	}
+	if sig.For == m.Incarnation {
+		in.knownTo = sig.Incarnation
 	}
 	if sig.For == m.Incarnation && !in.Answered {
 		in.Answered, in.Goal = true, sig.Seq

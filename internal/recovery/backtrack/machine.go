@@ -155,7 +155,7 @@ func (m *machine) tickChannels() {
 	m.due = 0
 	for i := range m.in {
 		m.tickInput(&m.in[i])
-		m.dueAt(m.in[i].wake(m.Now))
+		m.dueAt(m.inputWake(&m.in[i]))
 	}
 	for o := range m.out {
 		m.tickOutput(&m.out[o])

@@ -21,6 +21,11 @@ func (m *machine) onDrain(mode uint64) {
 		m.parked = parked
 		m.watchDebt()
 		m.ackAll()
+		for i := range m.in {
+			if in := &m.in[i]; m.unknown(in) {
+				m.hello(in)
+			}
+		}
 	}
 	for o := range m.out {
 		if out := &m.out[o]; out.parked {
@@ -124,6 +129,10 @@ func (out *output) noteParking(sig *channel.Signal) {
 // absorbs reports whether a target takes all frames, beyond any window (K3). The drain bounds them.
 func (m *machine) absorbs(out *output) bool { return out.parked && m.Snap.Draining() }
 
+// unknown reports whether a parked task has only been greeted by a source. That may have heard of no
+// incarnation but an earlier one, and take what that has received for saved (K3).
+func (m *machine) unknown(in *input) bool { return m.parked && in.Answered && in.knownTo != in.Source }
+
 // settled reports whether a target needs nothing more for a drain.
 func (m *machine) settled(out *output) bool {
 	return out.Open && out.Released <= out.Emitted && (out.Stable >= out.Emitted || m.absorbs(out) && out.holds >= out.Emitted)
@@ -131,7 +140,7 @@ func (m *machine) settled(out *output) bool {
 
 // cleanAround is clean for a task that is parked, or sends to one.
 func (m *machine) cleanAround() bool {
-	whole := func(in *input) bool { return in.Answered && in.Accepted >= in.Proven }
+	whole := func(in *input) bool { return in.Answered && !m.unknown(in) && in.Accepted >= in.Proven }
 	if m.parked && (m.obliged() || !recovery.All(m.in, whole)) {
 		return false
 	}
