@@ -213,7 +213,8 @@
 //     (HardBound) it takes no input, unless it is in replay debt (ADR 0006). On a cluster both are
 //     lower if three snapshots of all tasks would take more than half of the log.
 //   - A task holds HardBound and four windows of received frames, and twice that for frames that
-//     fill a hole. It drops further frames, counts them (Overflow) and asks for them again.
+//     fill a hole. It drops further frames, counts them (Overflow) and asks for them again. A parked
+//     task takes all that its sources have.
 //   - One append of at most 64 KiB of determinants is in flight. The rest gathers, run-length
 //     encoded.
 //   - Each bound lets one frame with a single tuple of up to 65 MiB pass (ADR 0076).

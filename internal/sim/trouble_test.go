@@ -59,6 +59,7 @@ func TestTroubleFoundBefore(t *testing.T) {
 		99:   "a restored source hears only a zombie of its parked target",
 		100:  "an idle task begins a snapshot, and needs another turn",
 		201:  "a source waits for room in the log, which only time syncs",
+		1551: "a parked task must take more than its queue holds otherwise",
 		1959: "after a drain a source says that it is idle, before it has looked for input",
 		3340: "a parked task has paid its debt, and still reports it",
 		3715: "a restore point has tuples in flight that its sink is known to have written",

@@ -62,7 +62,7 @@ func (m *machine) onFrame(in *input, f channel.Frame, replay bool) {
 		}
 	case f.First > in.Accepted+1: // T2
 		m.keepAhead(in, f)
-	case in.Queued()+min(f.Len(), m.MostQueued()) > 2*m.MostQueued():
+	case in.Queued()+min(f.Len(), m.MostQueued()) > 2*m.MostQueued() && !m.parked: // K3
 		// Frames that fill a hole are taken up to twice the bound of those above it. A frame of any length must fit in the end.
 		// This may be a paused incarnation that receives the frames for which its successor gives credit.
 		m.overflow(in)
@@ -146,7 +146,7 @@ func (m *machine) tickInput(in *input) {
 	if (!in.Answered || m.unknown(in)) && m.Now >= in.HelloAt {
 		m.hello(in)
 	}
-	if in.overflowed && in.ReadyBytes < m.HardBound { // frames above a hole make no room before it is filled
+	if in.overflowed && (in.ReadyBytes < m.HardBound || m.parked) { // frames above a hole make no room before it is filled
 		in.overflowed = false
 		m.askForHoles(in)
 	}
