@@ -53,9 +53,14 @@ func (all Changes) Err() error {
 	return errors.Join(errs...)
 }
 
+// inputEnded begins a warning that tells of the earlier run, and so of no change.
+const inputEnded = "its input had ended"
+
 // Plain reports whether all state is simply kept.
 func (all Changes) Plain() bool {
-	return !slices.ContainsFunc(all, func(c Change) bool { return c.Action != Warning && (c.Action != Kept || c.Detail != "") })
+	return !slices.ContainsFunc(all, func(c Change) bool {
+		return (c.Action != Kept || c.Detail != "") && !strings.HasPrefix(c.Detail, inputEnded)
+	})
 }
 
 // String returns the plan as all commands print it: a line for each change, in columns.

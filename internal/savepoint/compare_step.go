@@ -45,7 +45,7 @@ func (c *comparison) compare(old *Step, s *Declared) {
 		c.note(s.Name, Added, "Running: it first emits the result of each key that it has")
 	}
 	if old.TimeEnded {
-		c.note(s.Name, Warning, "its input had ended, so %s. To go on from a history, declare the live source from the start", LostAtEnd(old.Settings))
+		c.note(s.Name, Warning, inputEnded+", so %s. To go on from a history, declare the live source from the start", LostAtEnd(old.Settings))
 	}
 	for i := range old.Tables {
 		c.compareTable(old, &old.Tables[i], s)
