@@ -74,6 +74,11 @@ func TestRareHandovers(t *testing.T) {
 					c.steer(w)
 				}
 				if reached() || w.result.over() {
+					for _, in := range slices.Clone(w.alive) {
+						if c.want == importEmits && withheld(w, in) { // or it waits for that snapshot for ever
+							w.crash(in)
+						}
+					}
 					if t.Logf("seed %d", seed); w.run().over() {
 						t.Errorf("%s: %v", c.want, w.result)
 					}
@@ -89,12 +94,16 @@ func TestRareHandovers(t *testing.T) {
 // crashes it when its log has reads.
 func crashAfterImport(w *World) {
 	for _, in := range w.alive {
-		if w.from != nil && in.reads != nil && in.inc == w.above+1 {
+		if withheld(w, in) {
 			if in.box.snapshot = nil; len(in.answers) > 0 {
 				w.crash(in)
 			}
 		}
 	}
+}
+
+func withheld(w *World, in *instance) bool {
+	return w.from != nil && in.reads != nil && in.inc == w.above+1
 }
 
 // skipWhileIdle gives the first partition a record to skip, between two long pauses. The second

@@ -33,7 +33,7 @@ func TestKafkaSinkPage(t *testing.T) {
 		}
 	}
 	var source string
-	for _, file := range glob(t, root, "connect", "kafka", "*.go") {
+	for _, file := range append(glob(t, root, "connect", "kafka", "*.go"), glob(t, root, "internal", "connector", "sink", "*.go")...) {
 		if !strings.HasSuffix(file, "_test.go") {
 			source += read(t, file)
 		}
