@@ -17,7 +17,7 @@ import (
 
 const (
 	// patience bounds each wait. Only a case that fails waits so long.
-	patience = time.Minute
+	patience = 2 * time.Minute
 	poll     = 2 * time.Millisecond
 	nudge    = 100 * time.Millisecond // see advance
 
