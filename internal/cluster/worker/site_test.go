@@ -91,6 +91,13 @@ func (in *input) emit(i int64, out spout.Emitter) error {
 	return out.Row().String(line(i)).Emit()
 }
 
+// last returns the number of the furthest line that was read.
+func (in *input) last() int64 {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	return in.reached
+}
+
 // fix ends the input after some more lines, if it has no end yet, and returns its length.
 func (in *input) fix() int64 {
 	in.mu.Lock()

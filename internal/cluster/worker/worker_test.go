@@ -142,6 +142,8 @@ func TestOrders(t *testing.T) {
 		t.Errorf("it follows an assignment that is not its own: %+v", b)
 	}
 
+	// A task that leaves before it has recovered reports nothing.
+	s.until("the three have recovered", func() bool { return len(s.happened(cluster.TaskRecovered)) >= 3 })
 	s.send(1, s.order(4, "count.1"))
 	s.send(0, s.order(4, "lines", "split", "count.0", "out"))
 	s.done(0, 1)
@@ -187,9 +189,10 @@ func TestInactive(t *testing.T) {
 	inactive.Revision, inactive.Active = 3, false
 	s.send(0, inactive)
 	s.until("it has followed the order", func() bool { return s.heartbeat(0).Revision == 3 })
-	emitted := s.heartbeat(0).Tasks[0].Counters.Emitted
+	emitted := s.lines.last() // a heartbeat's counters may be older than its revision
 	time.Sleep(2 * cluster.HeartbeatEvery)
-	if now := s.heartbeat(0).Tasks[0].Counters.Emitted; now > emitted+rate/10 {
+	const oneCall = 64 // the lines of a Next that has begun already
+	if now := s.lines.last(); now > emitted+oneCall {
 		t.Errorf("it emits on: %d, then %d", emitted, now)
 	}
 	active.Revision = 4
