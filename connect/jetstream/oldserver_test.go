@@ -84,7 +84,7 @@ func (s *oldServer) restart() {
 	s.cmd = exec.Command(s.program, "-js", "-sd", s.store, "-a", "127.0.0.1", "-p", fmt.Sprint(s.port))
 	must.Do(s.t, s.cmd.Start())
 	untilSource(s.t, "the old server listens", func() bool {
-		nc, err := nats.Connect(s.url)
+		nc, err := nats.Connect(s.url, natstest.Patient)
 		nc.Close()
 		return err == nil
 	})

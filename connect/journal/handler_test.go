@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/natstest"
 	"github.com/askback/askback/internal/transport/natschan/embed"
 )
 
@@ -19,7 +20,7 @@ import (
 func TestWaitingRequestsHoldTheirSize(t *testing.T) {
 	server := must.Get(embed.Start(embed.Options{Listen: "127.0.0.1:0"}))
 	defer func() { _ = server.Stop() }()
-	nc := must.Get(nats.Connect(server.URL()))
+	nc := must.Get(nats.Connect(server.URL(), natstest.Patient))
 	defer nc.Close()
 	stream := make(chan *nats.Msg, 1) // it answers only at the end
 	must.Get(nc.ChanSubscribe("journal.S.>", stream))

@@ -89,7 +89,7 @@ func TestKilled(t *testing.T) {
 	startServer := func() *process { return spawn(t, "server", "JOURNAL_TEST_DIR="+dir, "JOURNAL_TEST_ADDR="+natsAddr) }
 	startJournal := func() *process { return spawn(t, "journal", "JOURNAL_TEST_NATS="+url, "JOURNAL_TEST_ADDR="+addr) }
 	server, journal := startServer(), startJournal()
-	nc, err := nats.Connect(url, nats.MaxReconnects(-1), nats.ReconnectWait(10*time.Millisecond))
+	nc, err := nats.Connect(url, natstest.Patient, nats.MaxReconnects(-1), nats.ReconnectWait(10*time.Millisecond))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -24,6 +24,7 @@ import (
 	"github.com/askback/askback/internal/executor/inject"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/natstest"
 	"github.com/askback/askback/internal/testkit/nightly"
 	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/internal/transport/natschan/embed"
@@ -212,7 +213,7 @@ func TestTwoAtOnce(t *testing.T) {
 
 func streams(t *testing.T, url string) int {
 	t.Helper()
-	nc, err := nats.Connect(url)
+	nc, err := nats.Connect(url, natstest.Patient)
 	if err != nil {
 		t.Fatal(err)
 	}

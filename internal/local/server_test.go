@@ -315,7 +315,7 @@ func TestTransport(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = server.Stop() }()
-	conn, err := nats.Connect(server.URL())
+	conn, err := nats.Connect(server.URL(), natstest.Patient)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -26,7 +26,7 @@ func TestMain(m *testing.M) {
 func TestServerKilled(t *testing.T) {
 	suite.System(t)
 	server := natstest.Start(t)
-	nc, err := nats.Connect(server.URL(), nats.ReconnectWait(10*time.Millisecond), nats.MaxReconnects(-1))
+	nc, err := nats.Connect(server.URL(), natstest.Patient, nats.ReconnectWait(10*time.Millisecond), nats.MaxReconnects(-1))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -127,7 +127,7 @@ func TestServerDies(t *testing.T) {
 func TestAnswerLost(t *testing.T) {
 	suite.System(t)
 	server := natstest.Start(t)
-	nc, err := nats.Connect(server.URL())
+	nc, err := nats.Connect(server.URL(), natstest.Patient)
 	if err != nil {
 		t.Fatal(err)
 	}

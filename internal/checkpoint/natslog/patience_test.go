@@ -27,7 +27,7 @@ func TestRequestEnds(t *testing.T) {
 		"canceled": {time.Minute, time.Hour, time.Minute, context.Canceled},
 	} {
 		t.Run(name, func(t *testing.T) {
-			nc, err := nats.Connect(s.ClientURL())
+			nc, err := nats.Connect(s.ClientURL(), natstest.Patient)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -80,24 +80,20 @@ func (y *yard) as(t *testing.T, who string) *client {
 	return y.connect(t, u)
 }
 
-func (y *yard) connect(t *testing.T, u *natscluster.User, more ...nats.Option) *client {
+func (y *yard) connect(t *testing.T, u *natscluster.User, more ...nats.Option) (c *client) {
 	t.Helper()
-	for deadline := time.Now().Add(timeout); ; time.Sleep(50 * time.Millisecond) {
-		c, err := y.try(t, u, more...)
-		if err == nil {
-			return c
-		}
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-	}
+	natstest.Admit(t, func() (err error) {
+		c, err = y.try(t, u, more...)
+		return err
+	})
+	return c
 }
 
 // try connects once. The client does not take a server for dead because the machine stalls.
 func (y *yard) try(t *testing.T, u *natscluster.User, more ...nats.Option) (_ *client, err error) {
 	c, from := &client{user: u, errors: make(chan error, 1000)}, y.connection()
 	closed := make(chan struct{})
-	more = append(more, nats.Timeout(timeout), nats.PingInterval(timeout), nats.FlusherTimeout(timeout),
+	more = append(more, natstest.Patient,
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { c.errors <- err }),
 		nats.ClosedHandler(func(*nats.Conn) { close(closed) }))
 	if c.Conn, err = from.Connect(t.Name(), u, more...); err != nil {

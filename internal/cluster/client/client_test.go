@@ -20,6 +20,7 @@ import (
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/secret"
 	"github.com/askback/askback/internal/cluster/standin"
+	"github.com/askback/askback/internal/testkit/natstest"
 	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/internal/transport/natschan/embed"
 )
@@ -110,7 +111,7 @@ func TestSubmitRefused(t *testing.T) {
 	}
 	defer func() { _ = server.Stop() }()
 	conn := &natscluster.Connection{Servers: server.URL()}
-	nc, err := conn.Connect("test", &natscluster.User{})
+	nc, err := conn.Connect("test", &natscluster.User{}, natstest.Patient)
 	if err != nil {
 		t.Fatal(err)
 	}

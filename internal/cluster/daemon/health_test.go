@@ -128,7 +128,7 @@ func TestReady(t *testing.T) {
 func submit(t *testing.T, url string) {
 	t.Helper()
 	c := natscluster.Connection{Servers: url}
-	nc, err := c.Connect("test", &natscluster.User{})
+	nc, err := c.Connect("test", &natscluster.User{}, natstest.Patient)
 	if err != nil {
 		t.Fatal(err)
 	}

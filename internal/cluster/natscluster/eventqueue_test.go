@@ -231,7 +231,7 @@ func TestRights(t *testing.T) {
 		"worker": {pub: []string{prefix.Event(string(instance))}, sub: []string{"_INBOX.>"}},
 	})
 	as := func(user string) *nats.Conn {
-		nc, err := nats.Connect(url, nats.UserInfo(user, user), nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { t.Error(user, err) }))
+		nc, err := nats.Connect(url, natstest.Patient, nats.UserInfo(user, user), nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { t.Error(user, err) }))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -41,7 +41,7 @@ func child() bool {
 
 // leadAndWrite leads and writes without a pause, and prints how it ended.
 func leadAndWrite(url string) error {
-	nc, err := nats.Connect(url, nats.MaxReconnects(-1))
+	nc, err := nats.Connect(url, natstest.Patient, nats.MaxReconnects(-1))
 	if err != nil {
 		return err
 	}

@@ -16,7 +16,7 @@ func TestAwaitElection(t *testing.T) {
 	t.Parallel()
 	s := natstest.Serve(t, &server.Options{Host: "127.0.0.1", Port: server.RANDOM_PORT})
 	natstest.Ready(t, s)
-	nc, err := nats.Connect(s.ClientURL())
+	nc, err := nats.Connect(s.ClientURL(), natstest.Patient)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -65,10 +65,7 @@ func (s *site) client(c natscluster.Connection) (*nats.Conn, *natscluster.User) 
 	if err != nil {
 		s.Fatal(err)
 	}
-	nc, err := c.Connect("test", u, nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}))
-	if err != nil {
-		s.Fatal(err)
-	}
+	nc := s.admit(c, "test", u)
 	s.Cleanup(nc.Close)
 	return nc, u
 }

@@ -22,7 +22,7 @@ func newSiteOn(t *testing.T, servers *natstest.Cluster) *site {
 	s.nimbus("n-1", nil)
 	connection := s.connection()
 	var err error
-	if s.nc, err = connection.Connect("test", &natscluster.User{}); err != nil {
+	if s.nc, err = connection.Connect("test", &natscluster.User{}, natstest.Patient); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(s.nc.Close)

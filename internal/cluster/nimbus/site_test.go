@@ -66,7 +66,7 @@ func startSite(t *testing.T, listen string, limit int64) *site {
 	t.Cleanup(func() { _ = s.server.Stop() })
 	var err error
 	connection := s.connection()
-	if s.nc, err = connection.Connect("test", &natscluster.User{}); err != nil {
+	if s.nc, err = connection.Connect("test", &natscluster.User{}, natstest.Patient); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(s.nc.Close)
@@ -154,6 +154,16 @@ type host struct {
 // host runs one until halt.
 func (s *site) host(name string) *host { return s.hostAs(name, s.connection()) }
 
+// admit makes a connection that ignores denials. The caller closes it.
+func (s *site) admit(c natscluster.Connection, name string, user *natscluster.User) (nc *nats.Conn) {
+	s.Helper()
+	natstest.Admit(s.T, func() (err error) {
+		nc, err = c.Connect(name, user, natstest.Patient, nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}))
+		return err
+	})
+	return nc
+}
+
 func (s *site) hostAs(name string, connection natscluster.Connection) *host {
 	s.Helper()
 	h := &host{name: name, started: time.Now(), done: make(chan struct{}), records: map[string]cluster.Change{}, state: "running"}
@@ -161,10 +171,7 @@ func (s *site) hostAs(name string, connection natscluster.Connection) *host {
 	if err != nil {
 		s.Fatal(err)
 	}
-	nc, err := connection.Connect("host "+name, user, nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}))
-	if err != nil {
-		s.Fatal(err)
-	}
+	nc := s.admit(connection, "host "+name, user)
 	ctx, cancel := context.WithCancel(context.Background())
 	h.cancel = cancel
 	var group sync.WaitGroup

@@ -58,7 +58,7 @@ var stocked = sync.OnceValues(func() (fs.FS, cluster.Artefact) {
 	ctx, dir := context.Background(), must.Get(os.MkdirTemp("", "supervisor-"))
 	defer func() { _ = os.RemoveAll(dir) }()
 	server := must.Get(embed.Start(embed.Options{Dir: dir, Listen: "127.0.0.1:0"}))
-	nc, p := must.Get(nats.Connect(server.URL())), natscluster.Subjects(natscluster.DefaultPrefix)
+	nc, p := must.Get(nats.Connect(server.URL(), natstest.Patient)), natscluster.Subjects(natscluster.DefaultPrefix)
 	errSetup := natscluster.Setup(ctx, nc, p, 1)
 	program, errPut := artefact.Put(ctx, nc, &natscluster.User{}, p, must.Get(os.Executable()), nil)
 	nc.Close()
@@ -93,7 +93,7 @@ func newSite(t *testing.T) *site {
 	s.program = program
 	s.serve(natstest.FreeAddress(t)) // no other site gets it when the server is stopped
 	t.Cleanup(func() { _ = s.server.Stop() })
-	if s.nc, err = s.connection().Connect("test", &natscluster.User{}); err != nil {
+	if s.nc, err = s.connection().Connect("test", &natscluster.User{}, natstest.Patient); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(s.nc.Close)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
 	"github.com/askback/askback/internal/checkpoint/natslog"
@@ -33,8 +34,11 @@ func TestSecured(t *testing.T) {
 	conn := natscluster.Connection{Servers: summary.Servers, CA: filepath.Join(keys, "ca.pem"), Creds: filepath.Join(keys, "nimbus.creds")}
 	user, err := conn.User()
 	check(t, err)
-	nc, err := conn.Connect("nimbus", user)
-	check(t, err)
+	var nc *nats.Conn
+	natstest.Admit(t, func() error {
+		nc, err = conn.Connect("nimbus", user, natstest.Patient)
+		return err
+	})
 	t.Cleanup(nc.Close)
 	s := &site{t: t, nc: nc, subjects: conn.Subjects(), instance: cluster.NewInstance("words"), dir: t.TempDir(),
 		heartbeats: map[cluster.WorkerSlot]cluster.Heartbeat{}, servers: summary.Servers}

@@ -101,7 +101,7 @@ func (s *Server) URL() string { return s.member.url() }
 // Connect returns a connection that outlives the server's deaths, and ends with the test.
 func (s *Server) Connect() (*nats.Conn, jetstream.JetStream) {
 	s.t.Helper()
-	nc, err := nats.Connect(s.URL(), nats.MaxReconnects(-1), nats.ReconnectWait(20*time.Millisecond),
+	nc, err := nats.Connect(s.URL(), Patient, nats.MaxReconnects(-1), nats.ReconnectWait(20*time.Millisecond),
 		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})) // it would print what Kill does
 	must.Do(s.t, err)
 	s.t.Cleanup(nc.Close)

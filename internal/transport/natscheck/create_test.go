@@ -15,7 +15,7 @@ import (
 // A stream that is made right after the account's last one was deleted meets the server's removal of the account's directories.
 func TestCreate(t *testing.T) {
 	server := natstest.Serve(t, &server.Options{Host: "127.0.0.1", Port: server.RANDOM_PORT, JetStream: true, StoreDir: t.TempDir()})
-	nc, err := nats.Connect(server.ClientURL())
+	nc, err := nats.Connect(server.ClientURL(), natstest.Patient)
 	if err != nil {
 		t.Fatal(err)
 	}
