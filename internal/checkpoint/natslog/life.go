@@ -115,7 +115,7 @@ func (l *Log) Stopped(ctx context.Context) (Stop, error) {
 
 // end returns the position of the instance's last entry.
 func (l *Log) end(ctx context.Context) (checkpoint.Pos, error) {
-	e, err := l.fromLeader(ctx, jsapi.Query{LastFor: l.root(l.instance) + anyTask})
+	e, err := l.reading(ctx, jsapi.Query{LastFor: l.root(l.instance) + anyTask})
 	if err != nil {
 		return 0, l.readError(err)
 	}

@@ -175,13 +175,19 @@ func (l *Log) fromLeader(ctx context.Context, req jsapi.Query) (entry, error) {
 	return l.get(ctx, req, l.request)
 }
 
-// reading is fromLeader as a part of a reading. With one replica it waits as long as for a batch: no other server would
-// answer a second request sooner.
+// reading is fromLeader for a caller that needs the answer: it lasts as long as for a batch. With one replica it asks once,
+// since no other server would answer a second request sooner.
 func (l *Log) reading(ctx context.Context, req jsapi.Query) (entry, error) {
-	if _, replicas := l.stream.get(); replicas > 1 {
-		return l.fromLeader(ctx, req)
+	if _, replicas := l.stream.get(); replicas <= 1 {
+		return l.get(ctx, req, l.nc.RequestMsgWithContext)
 	}
-	return l.get(ctx, req, l.nc.RequestMsgWithContext)
+	ctx, cancel := l.limit(ctx)
+	defer cancel()
+	for {
+		if e, err := l.fromLeader(ctx, req); !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil {
+			return e, err
+		}
+	}
 }
 
 func (l *Log) get(ctx context.Context, req jsapi.Query, request func(context.Context, *nats.Msg) (*nats.Msg, error)) (entry, error) {
