@@ -15,6 +15,7 @@ import (
 	"github.com/askback/askback/internal/cluster/artefact"
 	"github.com/askback/askback/internal/cluster/auth"
 	"github.com/askback/askback/internal/cluster/natscluster"
+	"github.com/askback/askback/internal/testkit/natstest"
 )
 
 // reload has the servers read their configurations again, as SIGHUP does.
@@ -39,19 +40,34 @@ func (y *yard) of(who string) natscluster.Connection {
 	return c
 }
 
+// admit makes a connection that ends with the test.
+func admit(t *testing.T, c natscluster.Connection, u *natscluster.User, more ...nats.Option) (nc *nats.Conn) {
+	t.Helper()
+	natstest.Admit(t, func() (err error) {
+		nc, err = c.Connect("test", u, append(more, natstest.Patient)...)
+		return err
+	})
+	t.Cleanup(nc.Close)
+	return nc
+}
+
 // refused reports whether the servers refuse a user.
-func (y *yard) refused(t *testing.T, who string) bool {
+func (y *yard) refused(t *testing.T, who string) (refused bool) {
 	t.Helper()
 	c := y.of(who)
 	u, err := c.User()
 	if err != nil {
 		t.Fatal(err)
 	}
-	nc, err := c.Connect("test", u, nats.Timeout(timeout))
-	if err == nil {
+	natstest.Admit(t, func() error {
+		nc, err := c.Connect("test", u, natstest.Patient)
 		nc.Close()
-	}
-	return errors.Is(err, nats.ErrAuthorization)
+		if refused = errors.Is(err, nats.ErrAuthorization); refused {
+			return nil
+		}
+		return err
+	})
+	return refused
 }
 
 // Revoked credentials are of no use: servers close their connections and refuse others, and what their user has signed is not run.
@@ -77,16 +93,12 @@ func TestRevoke(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	nc, err := connection.Connect("alice", alice, nats.Timeout(timeout), nats.PingInterval(timeout), nats.DisconnectErrHandler(func(*nats.Conn, error) {
+	admit(t, connection, alice, nats.DisconnectErrHandler(func(*nats.Conn, error) {
 		select {
 		case closed <- struct{}{}:
 		default:
 		}
 	}), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer nc.Close()
 	a := cluster.Artefact{SHA256: strings.Repeat("ab", 32), Size: 1}
 	statement := artefact.Statement{Name: "words", Nonce: "n"}
 	if err := artefact.Sign(alice, statement, &a); err != nil {
@@ -156,11 +168,7 @@ func TestCredentialsEnd(t *testing.T) {
 	if left := time.Until(alice.Expires()); err != nil || left > auth.UserValidity || left < auth.UserValidity-time.Hour {
 		t.Errorf("hers hold for %v, %v", left, err)
 	}
-	nc, err := connection.Connect("test", u, nats.Timeout(timeout))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer nc.Close()
+	nc := admit(t, connection, u)
 	if _, err := auth.Revoke(y.dir, "view", time.Now()); err != nil {
 		t.Fatal(err)
 	}

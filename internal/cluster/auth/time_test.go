@@ -13,6 +13,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster/auth"
 	"github.com/askback/askback/internal/cluster/natscluster"
+	"github.com/askback/askback/internal/testkit/natstest"
 )
 
 // Row 46: a JWT's time is over. The server ends the connection; the client, which was given a new JWT, is back by
@@ -124,12 +125,18 @@ func (y *yard) certificate(t *testing.T) (shown *x509.Certificate) {
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(pem)
 	// The server sends its certificate before it asks for the client's.
-	_, err = nats.Connect(y.summary.Servers, nats.Name(u.String()), nats.Timeout(timeout), nats.Secure(&tls.Config{RootCAs: roots, VerifyConnection: func(s tls.ConnectionState) error {
+	looking := nats.Secure(&tls.Config{RootCAs: roots, VerifyConnection: func(s tls.ConnectionState) error {
 		shown = s.PeerCertificates[0]
 		return nil
-	}}))
-	if err == nil || shown == nil {
-		t.Fatalf("connected without credentials, or saw no certificate: %v", err)
+	}})
+	natstest.Admit(t, func() error {
+		if _, err = nats.Connect(y.summary.Servers, nats.Name(u.String()), natstest.Patient, looking); shown == nil {
+			return err
+		}
+		return nil
+	})
+	if err == nil {
+		t.Fatal("connected without credentials")
 	}
 	return shown
 }

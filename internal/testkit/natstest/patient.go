@@ -18,8 +18,8 @@ func Patient(o *nats.Options) error {
 	return nil
 }
 
-// Admit calls connect until it succeeds. A secured server hangs up on a client whose handshake a busy machine has delayed,
-// however Patient that client is.
+// Admit calls connect until it succeeds. A handshake that a busy machine has delayed fails however Patient the client is: after
+// two seconds the server sends a ping that the client does not expect, and after five it hangs up.
 func Admit(t testing.TB, connect func() error) {
 	t.Helper()
 	for deadline := time.Now().Add(startTimeout); ; time.Sleep(50 * time.Millisecond) {
