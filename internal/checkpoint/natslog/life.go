@@ -115,6 +115,8 @@ func (l *Log) Stopped(ctx context.Context) (Stop, error) {
 
 // end returns the position of the instance's last entry.
 func (l *Log) end(ctx context.Context) (checkpoint.Pos, error) {
+	ctx, cancel := context.WithTimeout(ctx, l.opt.Timeout) // the deadline of ctx may be that of a whole run
+	defer cancel()
 	e, err := l.reading(ctx, jsapi.Query{LastFor: l.root(l.instance) + anyTask})
 	if err != nil {
 		return 0, l.readError(err)

@@ -95,8 +95,10 @@ func TestQuestionOutlastsPatience(t *testing.T) {
 					t.Errorf("with a late answer: %+v, %v", stop, err)
 				}
 				link.delay.Store(int64(l.opt.Timeout + time.Second))
+				run, cancel := context.WithTimeout(t.Context(), time.Hour)
+				defer cancel()
 				began := time.Now()
-				if _, err := l.Stopped(t.Context()); !errors.Is(err, checkpoint.ErrUnknown) || time.Since(began) != l.opt.Timeout {
+				if _, err := l.Stopped(run); !errors.Is(err, checkpoint.ErrUnknown) || time.Since(began) != l.opt.Timeout {
 					t.Errorf("without an answer: %v after %v", err, time.Since(began))
 				}
 				must.Do(t, nc.Flush())

@@ -175,16 +175,17 @@ func (l *Log) fromLeader(ctx context.Context, req jsapi.Query) (entry, error) {
 	return l.get(ctx, req, l.request)
 }
 
-// reading is fromLeader for a caller that needs the answer: it lasts as long as for a batch. With one replica it asks once,
-// since no other server would answer a second request sooner.
+// reading is fromLeader for a caller that needs the answer: it asks again until Options.Timeout has passed. With one
+// replica it waits as long as for a batch instead: no other server would answer a second request sooner.
 func (l *Log) reading(ctx context.Context, req jsapi.Query) (entry, error) {
 	if _, replicas := l.stream.get(); replicas <= 1 {
 		return l.get(ctx, req, l.nc.RequestMsgWithContext)
 	}
 	ctx, cancel := l.limit(ctx)
 	defer cancel()
-	for {
-		if e, err := l.fromLeader(ctx, req); !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil {
+	for began := time.Now(); ; {
+		e, err := l.fromLeader(ctx, req)
+		if !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil || time.Since(began) >= l.opt.Timeout {
 			return e, err
 		}
 	}
