@@ -165,12 +165,20 @@ func (t *term) resizeLog(ctx context.Context, i cluster.Instance, size int64) er
 	return nil
 }
 
-// replicas returns the number of replicas of the bucket, which logs get too.
+// replicas returns the number of replicas of the bucket, which logs get too. If that is one, since the other servers had not
+// joined when this nimbus began, the cluster's streams get more first.
 func (t *term) replicas(ctx context.Context) (int, error) {
 	if t.cfg.Replicas > 0 {
 		return t.cfg.Replicas, nil
 	}
-	bucket, err := t.js.Stream(ctx, "KV_"+t.subjects.Bucket())
+	name := "KV_" + t.subjects.Bucket()
+	bucket, err := t.js.Stream(ctx, name)
+	if err == nil && bucket.CachedInfo().Config.Replicas == 1 && t.nc.ConnectedClusterName() != "" {
+		if err := t.setUp(ctx, t.nc); err != nil {
+			t.log.Warn("the cluster's streams get no more replicas", zap.Error(err))
+		}
+		bucket, err = t.js.Stream(ctx, name)
+	}
 	if err != nil {
 		return 0, fmt.Errorf("replicas of the bucket: %w", err)
 	}

@@ -8,9 +8,11 @@ import (
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/internal/cluster/artefact"
 	"github.com/askback/askback/internal/cluster/natscluster"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/natstest"
 	"github.com/askback/askback/internal/testkit/suite"
 )
@@ -40,6 +42,24 @@ func newSiteOn(t *testing.T, servers *natstest.Cluster) *site {
 	return s
 }
 
+// A nimbus that begins just before the third server has joined makes the bucket with one replica. It does not stay so.
+func TestThirdServerIsLate(t *testing.T) {
+	suite.System(t)
+	t.Parallel()
+	s := newSiteOn(t, natstest.ServeThree(t))
+	config := func(stream string) jetstream.StreamConfig {
+		return must.Get(s.jetStream().Stream(t.Context(), stream)).CachedInfo().Config
+	}
+	bucket := config("KV_" + s.p.Bucket())
+	bucket.Replicas = 1
+	must.Get(s.jetStream().UpdateStream(t.Context(), bucket))
+	for _, stream := range []string{"askback-" + string(s.submit("words").Instance), bucket.Name} {
+		if n := config(stream).Replicas; n != 3 {
+			t.Errorf("%s has %d replicas", stream, n)
+		}
+	}
+}
+
 // Logs have three replicas where there are three servers; one of them may die.
 func TestThreeServers(t *testing.T) {
 	suite.System(t)
@@ -48,8 +68,9 @@ func TestThreeServers(t *testing.T) {
 	s := newSiteOn(t, servers)
 	before := s.submit("words")
 	stream, err := s.jetStream().Stream(t.Context(), "askback-"+string(before.Instance))
-	if err != nil || stream.CachedInfo().Config.Replicas != 3 || stream.CachedInfo().Config.Metadata["askback.cluster"] != "askback" {
-		t.Fatalf("%+v, %v", stream, err)
+	must.Do(t, err)
+	if c := stream.CachedInfo().Config; c.Replicas != 3 || c.Metadata["askback.cluster"] != "askback" {
+		t.Fatalf("%+v", c)
 	}
 	name := s.nc.ConnectedServerName()
 	servers.Stop(slices.IndexFunc(servers.Servers[:], func(one *server.Server) bool { return one.Name() == name }))

@@ -82,6 +82,9 @@ func ServeThreeOf(t testing.TB, limit int64) *Cluster {
 	for i := range c.Servers {
 		c.Start(i)
 	}
+	await(t, "the three servers are no cluster", func() bool { // until then a stream cannot have three replicas
+		return slices.ContainsFunc(c.Servers[:], func(s *server.Server) bool { return len(s.JetStreamClusterPeers()) == 3 })
+	})
 	return c
 }
 
