@@ -51,6 +51,8 @@ func writeList(s *session, list *cluster.ListReply) {
 		}
 		if t.Log.Full() {
 			notes = append(notes, logText(t.Log))
+		} else if t.Log.Single {
+			notes = append(notes, cluster.SingleLog)
 		}
 		notes = slices.DeleteFunc(append(notes, problemText(t.Problems)), func(note string) bool { return note == "" })
 		well := fmt.Sprintf("%d of %d", t.Healthy, t.Tasks)
@@ -114,6 +116,9 @@ func logText(u cluster.LogUse) string {
 	}
 	if u.Full() {
 		text += ", FULL: its tasks wait for room, or soon will (askback task-log)"
+	}
+	if u.Single {
+		text += "; " + cluster.SingleLog
 	}
 	return text
 }

@@ -76,7 +76,8 @@ func TestSameProgram(t *testing.T) {
 
 // A log is full when a tenth of its room is left, or less than a record of a snapshot needs, and without a limit never.
 func TestLogUseFull(t *testing.T) {
-	for use, want := range map[cluster.LogUse]bool{{899e6, 1e9}: false, {900e6, 1e9}: true, {766 << 10, 1 << 20}: false, {767 << 10, 1 << 20}: true, {1 << 40, 0}: false, {}: false} {
+	for room, want := range map[[2]int64]bool{{899e6, 1e9}: false, {900e6, 1e9}: true, {766 << 10, 1 << 20}: false, {767 << 10, 1 << 20}: true, {1 << 40, 0}: false, {}: false} {
+		use := cluster.LogUse{Bytes: room[0], Limit: room[1]}
 		if use.Full() != want {
 			t.Errorf("%+v is full: %v", use, use.Full())
 		}

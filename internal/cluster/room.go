@@ -4,7 +4,13 @@ package cluster
 type LogUse struct {
 	Bytes int64 `json:"bytes"`
 	Limit int64 `json:"limit,omitempty"` // of this log; 0: none
+	// Single is set if the log has one replica, and a new one would get more. It gets no more while it is in use: a task that has
+	// opened it with one takes any server's answer for the leader's.
+	Single bool `json:"single,omitempty"`
 }
+
+// SingleLog is the warning of a log that is Single.
+const SingleLog = "the task log has one replica, so the job's state depends on one NATS server: askback upgrade with the same program moves it to a replicated log"
 
 // snapshotRecord is how much a record of a snapshot may take in a log; the default of checkpoint.Options.MaxRecord, and its envelope.
 const snapshotRecord = 257 << 10

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -171,6 +172,8 @@ func (t *term) replicas(ctx context.Context) (int, error) {
 	if t.cfg.Replicas > 0 {
 		return t.cfg.Replicas, nil
 	}
+	ctx, cancel := context.WithTimeout(ctx, logTimeout)
+	defer cancel()
 	name := "KV_" + t.subjects.Bucket()
 	bucket, err := t.js.Stream(ctx, name)
 	if err == nil && bucket.CachedInfo().Config.Replicas == 1 && t.nc.ConnectedClusterName() != "" {
@@ -193,6 +196,7 @@ func (t *term) sweep(ctx context.Context) error {
 	}
 	var found []cluster.Instance
 	use := map[cluster.Instance]cluster.LogUse{}
+	replicated := sync.OnceValue(func() bool { n, _ := t.replicas(ctx); return n > 1 })
 	for _, s := range all {
 		if natscluster.LeftProbe(s, t.subjects) {
 			if err := t.js.DeleteStream(ctx, s.Config.Name); err != nil {
@@ -202,7 +206,8 @@ func (t *term) sweep(ctx context.Context) error {
 		}
 		if i := t.logOf(s); i != "" {
 			found = append(found, i)
-			use[i] = cluster.LogUse{Bytes: int64(s.State.Bytes), Limit: max(0, s.Config.MaxBytes)}
+			single := s.Config.Replicas <= 1 && t.nc.ConnectedClusterName() != "" && replicated()
+			use[i] = cluster.LogUse{Bytes: int64(s.State.Bytes), Limit: max(0, s.Config.MaxBytes), Single: single}
 		}
 	}
 	store, incomplete := storeStatus(all, t.full())

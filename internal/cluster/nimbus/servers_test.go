@@ -60,6 +60,26 @@ func TestThirdServerIsLate(t *testing.T) {
 	}
 }
 
+// A log that was made before the third server had joined keeps its one replica, and nimbus says so.
+func TestSingleLog(t *testing.T) {
+	suite.System(t)
+	t.Parallel()
+	s := newSiteOn(t, natstest.ServeThree(t))
+	s.submit("other")
+	for _, stream := range []string{"askback-" + string(s.submit("words").Instance), "KV_" + s.p.Bucket()} {
+		config := must.Get(s.jetStream().Stream(t.Context(), stream)).CachedInfo().Config
+		config.Replicas = 1
+		must.Get(s.jetStream().UpdateStream(t.Context(), config))
+	}
+	s.until("the warning", func() bool {
+		d, err := s.describe("words")
+		return err == nil && d.Log.Single
+	})
+	if d, err := s.describe("other"); err != nil || d.Log.Single {
+		t.Errorf("a log with three replicas: %+v, %v", d.Log, err)
+	}
+}
+
 // Logs have three replicas where there are three servers; one of them may die.
 func TestThreeServers(t *testing.T) {
 	suite.System(t)

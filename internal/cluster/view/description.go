@@ -24,6 +24,7 @@ type TaskLog struct {
 	Bytes      int64 `json:"bytes"`
 	LimitBytes int64 `json:"limit_bytes,omitempty"` // left out: none
 	Full       bool  `json:"full"`                  // less than a tenth is left, or than a snapshot may need
+	OneReplica bool  `json:"one_replica,omitempty"` // though a new log would get more
 }
 
 // A Worker is one worker of a Description.
@@ -80,7 +81,7 @@ func ofLog(u cluster.LogUse) *TaskLog {
 	if u == (cluster.LogUse{}) {
 		return nil
 	}
-	return &TaskLog{Bytes: u.Bytes, LimitBytes: u.Limit, Full: u.Full()}
+	return &TaskLog{Bytes: u.Bytes, LimitBytes: u.Limit, Full: u.Full(), OneReplica: u.Single}
 }
 
 func ofWorker(w *cluster.WorkerStatus, nimbus build.Build) Worker {

@@ -42,14 +42,17 @@ func (c *Core) LogsFound(logs []cluster.Instance) {
 	}
 }
 
-// LogsUse notes how much room the logs take, by instance, and publishes which have become full.
+// LogsUse notes how much room the logs take, by instance, and publishes which have become full, or are single.
 func (c *Core) LogsUse(now time.Time, logs map[cluster.Instance]cluster.LogUse) {
 	for _, name := range slices.Sorted(maps.Keys(c.topologies)) {
 		t := c.topologies[name]
-		was := t.log.Full()
-		if t.log = logs[t.record.Instance]; t.log.Full() && !was {
+		was := t.log
+		if t.log = logs[t.record.Instance]; t.log.Full() && !was.Full() {
 			c.events = append(c.events, cluster.Event{At: wall(now), Kind: cluster.CheckpointError, Instance: t.record.Instance,
 				Text: fmt.Sprintf("the task log is full: it has %d of %d bytes, and its tasks wait for room", t.log.Bytes, t.log.Limit)})
+		}
+		if t.log.Single && !was.Single {
+			c.events = append(c.events, cluster.Event{At: wall(now), Kind: cluster.StoreBehind, Instance: t.record.Instance, Text: cluster.SingleLog})
 		}
 	}
 }

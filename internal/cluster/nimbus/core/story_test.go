@@ -174,7 +174,7 @@ func (w *world) show(name string) {
 	for _, its := range d.Workers {
 		w.story.line("worker %s %v is %s, last heartbeat %v, %v; process %s", its.Slot, its.Tasks, its.State, its.LastHeartbeat, its.Heartbeat != nil, asJSON(its.Process))
 	}
-	w.story.line("%s: %s, problems %s, lost %v, log %v", name, d.Record.Instance, asJSON(d.Problems), d.Lost, d.Log)
+	w.story.line("%s: %s, problems %s, lost %v, log {%d %d}", name, d.Record.Instance, asJSON(d.Problems), d.Lost, d.Log.Bytes, d.Log.Limit)
 }
 
 // add has a supervisor join that has all properties.
