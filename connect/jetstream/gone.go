@@ -8,19 +8,27 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/source/position"
+	"github.com/askback/askback/internal/connector/source/reading"
 )
 
-// PassGone implements reading.Passer. After a loss the task has a new span, as if it began now at
-// its position: the holes that a stream has then are no error.
-func (t *task) PassGone(ctx context.Context) (lost []string, err error) {
+// PassGone implements reading.Passer.
+func (t *task) PassGone(ctx context.Context) ([]string, error) {
 	if t.ended() {
 		return nil, nil
 	}
-	defer func() {
-		if err != nil && !final(err) {
-			err = bolt.Outage(err)
-		}
-	}()
+	switch lost, err := t.passGone(ctx); {
+	case err == nil: // a stream that loses its end numbers the next messages as if it had never had more
+		return lost, reading.Untraced(fmt.Sprintf("any messages after the restore point that stream %s has lost in a power cut, or by going back to a backup", t.stream))
+	case final(err):
+		return nil, err
+	default:
+		return nil, bolt.Outage(err)
+	}
+}
+
+// passGone returns the losses that leave a trace. After one the task has a new span, as if it began
+// now at its position: the holes that a stream has then are no error.
+func (t *task) passGone(ctx context.Context) (lost []string, err error) {
 	leader := newStreamLeader(t.nc, t.domain, t.stream)
 	info, err := leader.info(ctx)
 	if err != nil {

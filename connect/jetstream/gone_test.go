@@ -1,6 +1,7 @@
 package jetstream_test
 
 import (
+	"errors"
 	"io"
 	"os"
 	"slices"
@@ -27,7 +28,30 @@ func leaveAfter(t *testing.T, s spout.Spout, rows int) []byte {
 func restoreOne(t *testing.T, source spout.Source, left ...[]byte) (spout.Spout, string) {
 	s := open(t, source, 0, 1)
 	must.Do(t, s.(savepoint.Carrier).Enter(left, false))
-	return s, strings.Join(must.Get(s.(reading.Passer).PassGone(t.Context())), "\n")
+	lost, err := s.(reading.Passer).PassGone(t.Context())
+	if !errors.Is(err, reading.ErrCannotTell) {
+		t.Fatalf("the losses without a trace: %v", err)
+	}
+	return s, strings.Join(append(lost, err.Error()), "\n")
+}
+
+// The job had read to 10, its restore point is at 2, and the stream goes back to 4.
+func TestRestoreAfterTheStreamLostItsEnd(t *testing.T) {
+	t.Parallel()
+	dir, backup := t.TempDir(), t.TempDir()
+	url, _ := serve(t, dir, 0)
+	nc, js := connect(t, url)
+	must.Get(js.CreateStream(t.Context(), natsjs.StreamConfig{Name: "s", Subjects: []string{"s.>"}}))
+	publish(t, js, "s.a", 1, 4)
+	must.Do(t, os.CopyFS(backup, os.DirFS(dir)))
+	left := leaveAfter(t, open(t, jetstream.Spout(nc, "s", jetstream.Data), 0, 1), 2)
+	publish(t, js, "s.a", 5, 10)
+
+	url, _ = serve(t, backup, 0)
+	nc, _ = connect(t, url)
+	if _, told := restoreOne(t, jetstream.Spout(nc, "s", jetstream.Data), left); !strings.HasPrefix(told, "MAY LOSE") || !strings.Contains(told, "stream s has lost") {
+		t.Errorf("told %q", told)
+	}
 }
 
 // The stream goes back to between the positions of two tasks, and new messages get the numbers of lost ones.

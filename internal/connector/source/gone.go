@@ -25,12 +25,6 @@ type Traceless interface {
 	Untraced() string
 }
 
-// untraced is a reading.ErrCannotTell that holds only for some of the input.
-type untraced string
-
-func (u untraced) Error() string { return "MAY LOSE input that it cannot list: " + string(u) }
-func (untraced) Unwrap() error   { return reading.ErrCannotTell }
-
 // A Loss is input that a partition no longer has.
 type Loss struct {
 	What string
@@ -91,7 +85,7 @@ func (r *reader) PassGone(ctx context.Context) (lost []string, err error) {
 		}
 	}
 	if t, is := in.Of.(Traceless); is && t.Untraced() != "" {
-		return lost, untraced(t.Untraced())
+		return lost, reading.Untraced(t.Untraced())
 	}
 	return lost, nil
 }
