@@ -134,6 +134,18 @@ func TestServerEnds(t *testing.T) {
 	}
 }
 
+// So is one that takes the connection, and says nothing.
+func TestServerIsSilent(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	if _, err := Dial(Options{Connection: natscluster.Connection{Servers: "nats://" + l.Addr().String()}, Timeout: 50 * time.Millisecond}); !errors.Is(err, ErrUnreachable) {
+		t.Error(err)
+	}
+}
+
 // A missing permission ends a request at once, and the error names the role.
 func TestDenied(t *testing.T) {
 	perms := &server.Permissions{Publish: &server.SubjectPermission{Deny: []string{"askback.api.operate.>"}}}
