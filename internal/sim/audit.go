@@ -6,6 +6,7 @@ import (
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/msgid"
+	"github.com/askback/askback/topology"
 )
 
 // An audit keeps the books of a backtrack machine from outside: by its events and actions alone. The machine's own account must
@@ -15,6 +16,7 @@ type audit struct {
 	in       *instance
 	kept     int // bytes of frames that the machine was given, and has not freed
 	outputs  []account
+	written  []msgid.Seq // by input: the task has said that it must consume up to here
 	draining bool
 	hangs    bool // in a call; its log and its frames go on until it dies
 	ran      bool // it has run its operator
@@ -36,7 +38,7 @@ type sealed struct {
 }
 
 func newAudit(m recovery.Machine, in *instance) *audit {
-	return &audit{Machine: m, in: in, kept: m.Status().Retained, outputs: make([]account, len(in.task.Out))}
+	return &audit{Machine: m, in: in, kept: m.Status().Retained, outputs: make([]account, len(in.task.Out)), written: make([]msgid.Seq, len(in.task.In))}
 }
 
 // Step implements recovery.Machine.
@@ -50,6 +52,8 @@ func (m *audit) Step(ev recovery.Event, do *recovery.Actions) {
 		if m.hangs && m.in.w.sometimes(8) {
 			panic(errPanic)
 		}
+	case recovery.Written:
+		m.written[ev.Input] = max(m.written[ev.Input], msgid.Seq(ev.Value))
 	case recovery.Drain:
 		m.draining = ev.Value != 0
 	case recovery.Sealed:
@@ -114,7 +118,7 @@ func (m *audit) book(a *recovery.Action, full bool) {
 		if a.Kind == recovery.Deliver {
 			m.counters.Consumed += uint64(a.Frame.Count)
 			ch := m.in.task.In[a.Input]
-			m.hangs = w.meetTrouble(m.in, ch, &a.Frame)
+			m.hangs = w.meetTrouble(m, ch, &a.Frame)
 			w.delivered[ch.Number] = max(w.delivered[ch.Number], a.Frame.Last())
 		}
 	case recovery.Append:
@@ -129,6 +133,18 @@ func (m *audit) book(a *recovery.Action, full bool) {
 			}
 		}
 	}
+}
+
+// cornered reports whether a sink has written tuples of another input than ch before a crash, and
+// its record puts them after the present turn.
+func (m *audit) cornered(ch *topology.Channel) bool {
+	s := m.Machine.Status()
+	for i, written := range m.written {
+		if s.Replaying && m.in.task.In[i] != ch && written > s.Inputs[i].Seq {
+			return true
+		}
+	}
+	return false
 }
 
 // absorbs reports whether an output may go beyond its bounds (K3).

@@ -27,11 +27,11 @@ func (w *World) troubled() bool { return w.scenario.Settings.Trouble }
 
 // meetTrouble is called for each delivery. It cuts a frame off before the failing item, and then
 // reports true: the call never returns. Only an item that no incarnation was given can become that.
-func (w *World) meetTrouble(in *instance, ch *topology.Channel, f *channel.Frame) (hangs bool) {
+func (w *World) meetTrouble(m *audit, ch *topology.Channel, f *channel.Frame) (hangs bool) {
 	if !w.troubled() {
 		return false
 	}
-	t, fresh := &w.deploy.trouble, max(f.First, w.delivered[ch.Number]+1)
+	in, t, fresh := m.in, &w.deploy.trouble, max(f.First, w.delivered[ch.Number]+1)
 	if t.failing == nil && w.faulty && !w.onProbation() && !in.core.Parked() && fresh < f.Last() && w.chance(5) {
 		t.failing, t.at = ch, fresh+msgid.Seq(w.rand.Uint64N(uint64(f.Last()-fresh+1)))
 		w.event("trouble", in.task.Alias, in.inc, msgid.ID{Channel: ch.ID, Seq: t.at}.String())
@@ -40,6 +40,10 @@ func (w *World) meetTrouble(in *instance, ch *topology.Channel, f *channel.Frame
 		return false
 	}
 	if in.core.Parked() && !in.zombie {
+		if f.First == t.at && m.cornered(ch) { // it cannot be parked, so the user mends the same plan
+			w.repair()
+			return false
+		}
 		w.violate("I6", "%v is parked, and is given %v#%d, at which it fails", in.task.Alias, ch.ID, t.at)
 	}
 	front, err := f.Cut(f.First, t.at-1)

@@ -63,6 +63,7 @@ func TestTroubleFoundBefore(t *testing.T) {
 		1959: "after a drain a source says that it is idle, before it has looked for input",
 		3340: "a parked task has paid its debt, and still reports it",
 		3715: "a restore point has tuples in flight that its sink is known to have written",
+		5027: "a sink's record puts a tuple that it has written after the one at which it hangs",
 	} {
 		if r := must(Run(CombinedOf(seed))); r.over() {
 			t.Errorf("%s: %v", what, r)
