@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/stored"
@@ -81,7 +82,17 @@ func (r *Runtime) Judge(f Finding) error {
 	case t.New:
 		return r.Refuse(has+", and the savepoint has no position of the sink", false)
 	}
-	return r.Refuse(fmt.Sprintf("%s, and the savepoint has left it at %s", has, describe(want)), f.Mark == "" || before(f.Mark, want, f.Incarnation <= r.Floor))
+	// A task that was away may have left the mark of the plan before its own, and seized the cell
+	// later. Floor does not tell that, since it is the highest incarnation of any task.
+	old := f.Incarnation <= r.Floor && !(t.Away && runOf(f.Mark) > runOf(want))
+	return r.Refuse(fmt.Sprintf("%s, and the savepoint has left it at %s", has, describe(want)), f.Mark == "" || before(f.Mark, want, old))
+}
+
+// runOf returns the run that owns a mark, or 0. A later run has a higher name; see stored.NewWriter.
+func runOf(mark string) uint64 {
+	owner, _ := cutMark(mark)
+	run, _ := strconv.ParseUint(strings.Trim(strings.TrimPrefix(owner, "run"), "@: "), 16, 64)
+	return run
 }
 
 // markForm is an optional owner, and then message ids or the number of a transaction.
