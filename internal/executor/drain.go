@@ -3,6 +3,7 @@ package executor
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/askback/askback/internal/connector/gather"
@@ -87,10 +88,10 @@ func (e *Executor) Moving() (why string, own bool) {
 // it has proven, and how it stands on probation. The caller holds mu.
 func (e *Executor) publishOrders(in *incarnation, proven uint64) {
 	i := &e.info
-	number, positions := i.Quiesced, i.QuiescePositions
-	i.Quiesced, e.rests = 0, 0
+	number, positions, holders := i.Quiesced, i.QuiescePositions, i.Holders
+	i.Quiesced, i.Holders, e.rests = 0, nil, 0
 	if now, is := in.core.Quiesced(); is && !in.killed.Load() {
-		i.Quiesced, i.QuiescePositions = now, migrate.Positions(in.core.Status())
+		i.Quiesced, i.QuiescePositions, i.Holders = now, migrate.Positions(in.core.Status()), in.core.Holders()
 		i.Unsure = e.rules.ShufflesForwardEdges() && e.opt.Config.Plan.Strategy.KeepsIDs() && gather.Unsure(in.core.Operator()) &&
 			rerouted(e.opt.Config.Task.Operator, map[*topology.Operator]bool{})
 		if in.core.Rests() {
@@ -99,7 +100,7 @@ func (e *Executor) publishOrders(in *incarnation, proven uint64) {
 	}
 	on, eager := in.core.Probation()
 	proven = cmp.Or(proven, i.Proven) // a proof outlives the incarnation
-	news := i.Quiesced != 0 && (i.Quiesced != number || i.QuiescePositions != positions) ||
+	news := i.Quiesced != 0 && (i.Quiesced != number || i.QuiescePositions != positions || !maps.EqualFunc(i.Holders, holders, slices.Equal)) ||
 		proven != i.Proven || on && (!i.Probation || eager != i.Eager)
 	if i.Proven, i.Probation, i.Eager = proven, on, eager; news {
 		e.opt.OnChange()

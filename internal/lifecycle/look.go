@@ -3,6 +3,8 @@ package lifecycle
 import (
 	"fmt"
 	"hash/fnv"
+
+	"github.com/askback/askback/msgid"
 )
 
 // A Look holds where the tasks stand still, by alias: a hash of each one's channel positions, or
@@ -42,5 +44,30 @@ func (r Reports) Look() (l Look, why string) {
 			why = fmt.Sprintf("task %s, which is %s and retains %d bytes, does not come to a standstill", t.Alias, t.State, t.Retained)
 		}
 	}
+	if why == "" {
+		why = r.misled()
+	}
 	return l, why
+}
+
+// misled names a task whose output a zombie of its parked target has acknowledged. The savepoint
+// would lack what the target itself has not received.
+func (r Reports) misled() string {
+	var running map[msgid.Alias]msgid.Incarnation
+	for i := range r.Tasks {
+		for operator, holders := range r.Tasks[i].Holders {
+			if running == nil {
+				running = make(map[msgid.Alias]msgid.Incarnation, len(r.Tasks))
+				for k := range r.Tasks {
+					running[r.Tasks[k].Alias] = r.Tasks[k].Incarnation
+				}
+			}
+			for index, holder := range holders {
+				if to := (msgid.Alias{Operator: operator, Index: index}); holder != 0 && holder != running[to] {
+					return fmt.Sprintf("task %s has heard from incarnation %d of task %s, and not from %d", r.Tasks[i].Alias, holder, to, running[to])
+				}
+			}
+		}
+	}
+	return ""
 }

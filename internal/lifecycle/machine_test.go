@@ -82,6 +82,23 @@ func TestDrainNeedsTwoEqualLooks(t *testing.T) {
 	}
 }
 
+// A zombie of a parked task has acknowledged tuples that its successor may never have got.
+func TestDrainTrustsNoZombie(t *testing.T) {
+	var m Machine
+	s, v := State{}.Begin(ToStop), obedient()
+	v.Tasks[1].Incarnation = 7
+	for i, c := range []struct {
+		holder msgid.Incarnation
+		want   Action
+	}{{3, Wait}, {3, Wait}, {8, Wait}, {7, Advance}, {7, Stop}} {
+		v.Tasks[0].Holders = map[string][]msgid.Incarnation{"sink": {c.holder, 0}}
+		d := m.Step(0, s, v)
+		if s = d.Next; d.Do != c.want {
+			t.Fatalf("look %d: %+v, want action %d", i, d, c.want)
+		}
+	}
+}
+
 func TestFailureRestartsAQuietProbation(t *testing.T) {
 	var m Machine
 	s, v := State{Phase: Starting}, obedient()

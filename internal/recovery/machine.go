@@ -171,6 +171,9 @@ type Status struct {
 
 	// Unconsumed has, while the task is parked, the frames that wait on each input.
 	Unconsumed [][]channel.Frame
+	// Holders has, for each output, the incarnation of the parked target on whose word alone its
+	// frames count as saved, or 0. It is nil if no target is parked.
+	Holders []msgid.Incarnation
 }
 
 // Counters count this incarnation's tuples (and marks in the stream), unless a field is documented otherwise.

@@ -150,6 +150,7 @@ func (w *World) report(s *slot) {
 		return
 	}
 	st := in.core.Status()
+	t.Incarnation = in.inc
 	h.proven = cmp.Or(in.core.Proven(), h.proven)
 	if w.scenario.Bug == NoTrial && !w.faulty && st.Retained == 0 && !st.Recovery.Open() {
 		h.proven = c.state.Trial
@@ -158,7 +159,7 @@ func (w *World) report(s *slot) {
 		t.State = status.Complete
 	}
 	if _, still := in.core.Quiesced(); still || in.core.Done() {
-		t.QuiescePositions, r.at = migrate.Positions(st), standingOf(in)
+		t.QuiescePositions, t.Holders, r.at = migrate.Positions(st), in.core.Holders(), standingOf(in)
 	}
 	t.Probation, t.Eager = in.core.Probation()
 	if w.onProbation() && w.deploy.handover.fails && s.task.Number == 0 {

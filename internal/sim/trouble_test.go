@@ -55,15 +55,17 @@ func TestDownAfterRestore(t *testing.T) {
 
 func TestTroubleFoundBefore(t *testing.T) {
 	for seed, what := range map[uint64]string{
-		16:   "a step after two flights is spread by a key that the later one does not carry",
-		99:   "a restored source hears only a zombie of its parked target",
-		100:  "an idle task begins a snapshot, and needs another turn",
-		201:  "a source waits for room in the log, which only time syncs",
-		1551: "a parked task must take more than its queue holds otherwise",
-		1959: "after a drain a source says that it is idle, before it has looked for input",
-		3340: "a parked task has paid its debt, and still reports it",
-		3715: "a restore point has tuples in flight that its sink is known to have written",
-		5027: "a sink's record puts a tuple that it has written after the one at which it hangs",
+		16:    "a step after two flights is spread by a key that the later one does not carry",
+		99:    "a restored source hears only a zombie of its parked target",
+		100:   "an idle task begins a snapshot, and needs another turn",
+		201:   "a source waits for room in the log, which only time syncs",
+		1551:  "a parked task must take more than its queue holds otherwise",
+		1959:  "after a drain a source says that it is idle, before it has looked for input",
+		3340:  "a parked task has paid its debt, and still reports it",
+		3715:  "a restore point has tuples in flight that its sink is known to have written",
+		5027:  "a sink's record puts a tuple that it has written after the one at which it hangs",
+		23773: "a parked task learns of a restored source only by its answer to a zombie",
+		27817: "a sink is saved while it is down, seizes its cell later, and is restored",
 	} {
 		if r := must(Run(CombinedOf(seed))); r.over() {
 			t.Errorf("%s: %v", what, r)

@@ -62,6 +62,9 @@ type Task struct {
 	// QuiescePositions is the hash of its channels' positions when it last stood still. A heartbeat
 	// has 0 unless the task stands still as its assignment asks.
 	QuiescePositions uint64 `json:"quiesce_positions,string,omitempty"`
+	// Holders has, for a task that stands still, the incarnations of parked targets that have its
+	// output in their memory only: by operator and index, 0 for the other tasks.
+	Holders map[string][]msgid.Incarnation `json:"holders,omitempty"`
 	// Unsure is set by a sink that stands still under earlier rules, and cannot tell how far it wrote before a
 	// crash. Under the latest rules such values would come again with other message ids.
 	Unsure bool `json:"unsure,omitempty"`

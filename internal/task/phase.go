@@ -6,6 +6,7 @@ import (
 	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/status"
+	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
 )
 
@@ -103,6 +104,26 @@ func (c *Core) Quiesced() (number uint64, is bool) {
 	number = c.phase.quiesce()
 	return number, number != 0 && (c.phase.draining || number == Hold) && c.phase.parked == (c.phase.draining && c.toPark()) &&
 		c.work.Kind == 0 && !c.Lingers() && c.snapshots.capture == nil && c.err == nil && c.sink.settled() && c.machine.Status().Clean
+}
+
+// Holders returns status.Task.Holders.
+func (c *Core) Holders() (all map[string][]msgid.Incarnation) {
+	for o, holder := range c.machine.Status().Holders {
+		if holder == 0 {
+			continue
+		}
+		if all == nil {
+			all = map[string][]msgid.Incarnation{}
+		}
+		to := c.cfg.Task.Out[o].Target
+		if all[to.Alias.Operator] == nil {
+			all[to.Alias.Operator] = make([]msgid.Incarnation, to.Operator.Parallel)
+		}
+		if was := &all[to.Alias.Operator][to.Alias.Index]; *was == 0 || holder < *was { // of several channels
+			*was = holder
+		}
+	}
+	return all
 }
 
 // Rests reports whether a quiesced task, which may have effects outside before its snapshots, has a snapshot that accounts

@@ -48,7 +48,7 @@ func (m *machine) onFrame(in *input, f channel.Frame, replay bool) {
 	if !m.trial.takes(in, &f) { // it is asked for, if its source is of this trial
 		return
 	}
-	in.Source = f.Incarnation
+	m.heardFrom(in, f.Incarnation)
 	if replay {
 		m.Account.CountReplayed(uint64(f.Count))
 	} else {
@@ -161,7 +161,7 @@ func (m *machine) onMark(in *input, sig *channel.Signal) {
 		m.Account.Counters.Rejected++
 		return
 	}
-	in.Source = sig.Incarnation
+	m.heardFrom(in, sig.Incarnation)
 	if sig.Flags&channel.Greet != 0 {
 		// The source will publish all tuples above this task's position in order: earlier ASKs are void.
 		m.forgetMissed(in, in.Holes().Intersect(in.asked))

@@ -348,7 +348,7 @@ func (m *machine) Status() *recovery.Status {
 	s.Unproven = m.unproven()
 	s.Retained = m.RetainedBytes
 	s.Wake = m.wake()
-	s.Queued, s.Waiting, s.Unconsumed = 0, 0, nil
+	s.Queued, s.Waiting, s.Unconsumed, s.Holders = 0, 0, nil, m.holders()
 	for i := range m.in {
 		in := &m.in[i]
 		if len(in.asked) > 0 {

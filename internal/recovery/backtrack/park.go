@@ -133,6 +133,31 @@ func (m *machine) absorbs(out *output) bool { return out.parked && m.Snap.Draini
 // incarnation but an earlier one, and take what that has received for saved (K3).
 func (m *machine) unknown(in *input) bool { return m.parked && in.Answered && in.knownTo != in.Source }
 
+// heardFrom notes the incarnation of a source. Its greeting may have been lost, and answered by a
+// zombie of this task; a parked one then says hello by itself.
+func (m *machine) heardFrom(in *input, source msgid.Incarnation) {
+	if source != in.Source {
+		if in.Source = source; m.unknown(in) {
+			m.dueAt(max(in.HelloAt, m.Now+1))
+		}
+	}
+}
+
+// holders returns recovery.Status.Holders. No log fences what a target says that it has received,
+// so the coordinator checks that it was no zombie (K3).
+func (m *machine) holders() []msgid.Incarnation {
+	if m.standings.absorbing == 0 {
+		return nil
+	}
+	all := make([]msgid.Incarnation, len(m.out))
+	for o := range m.out {
+		if out := &m.out[o]; m.absorbs(out) && out.Stable < out.Emitted {
+			all[o] = out.Target
+		}
+	}
+	return all
+}
+
 // settled reports whether a target needs nothing more for a drain.
 func (m *machine) settled(out *output) bool {
 	return out.Open && out.Released <= out.Emitted && (out.Stable >= out.Emitted || m.absorbs(out) && out.holds >= out.Emitted)
