@@ -66,6 +66,7 @@ func TestTroubleFoundBefore(t *testing.T) {
 		5027:  "a sink's record puts a tuple that it has written after the one at which it hangs",
 		23773: "a parked task learns of a restored source only by its answer to a zombie",
 		27817: "a sink is saved while it is down, seizes its cell later, and is restored",
+		29788: "a task has paid its debt, and still reports it, so a spout does not stay still",
 	} {
 		if r := must(Run(CombinedOf(seed))); r.over() {
 			t.Errorf("%s: %v", what, r)

@@ -11,9 +11,10 @@ import (
 // and no timer runs, they stay clean.
 //
 // Positions of inputs need no look: what was received and not consumed, or asked for, is not stable at its source, which is
-// not clean then. Before a target has answered, it may have more than this task has regenerated.
+// not clean then. Before a target has answered, it may have more than this task has regenerated. A debt that was paid
+// counts until the task has heard so, since a spout in debt reads on.
 func (m *machine) clean() bool {
-	if m.repeating() || m.trial.on() || m.short() || !m.parked && m.holdsInput() {
+	if m.repeating() || m.trial.on() || m.short() || m.inDebt() || m.debt.reported || !m.parked && m.holdsInput() {
 		return false
 	}
 	if m.parked || m.standings.absorbing > 0 {

@@ -320,7 +320,7 @@ func (m *machine) watchDebt() {
 
 // tickDebt reports the debt to the sources, again and again, since an ACK may be lost.
 func (m *machine) tickDebt() {
-	if m.parked || m.standings.absorbing > 0 { // a seal may have paid it, and no ACK need follow
+	if m.debt.reportAt != 0 || m.parked || m.standings.absorbing > 0 { // a seal may have paid it, and no ACK need follow
 		m.watchDebt()
 	}
 	if m.debt.reportAt != 0 && m.Now >= m.debt.reportAt {
