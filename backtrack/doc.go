@@ -121,7 +121,8 @@
 //   - C4: a snapshot may be an increment to the one before. (Of keyed state: package state.)
 //   - C5: an urge runs with the stream: a task that is urged freezes, and urges its targets to cover what it has emitted by then. It
 //     uploads when they have. (urge.go)
-//   - C6: in a drain a task takes a snapshot as soon as it has no input left. When all tasks are clean, nothing is left to replay. (clean.go)
+//   - C6: in a drain a task takes a snapshot as soon as it has no input left. When all tasks are clean, nothing is left to replay.
+//     No task is clean while it knows of a debt. (clean.go)
 //   - C7: a sink that has written tuples outside which no log holds is not clean before it has got them again. They are a debt. (clean.go)
 //   - C8: a task with costly snapshots is thrifty while it is at full load, or an urge says that a task before it is. Its ACKs
 //     say so, and those of its sources. These urge it only after most of an interval, or at half of their hard bound. (pace.go)
@@ -163,7 +164,8 @@
 //     item at a time, unless it is known to have come further. So it never meets a tuple that it has failed at.
 //   - K2: a task without a record of its turns tells its source, item by item, what it needs for that.
 //   - K3: during the drain its sources send it all that they have, beyond their bounds. They are clean once it has received that.
-//     It is clean only when each has answered its hello, and so listens to no earlier incarnation.
+//     It is clean only when each has answered its hello, and so listens to no earlier incarnation. Each names the
+//     incarnation that it has listened to, and the coordinator compares that.
 //   - K4: it may take a snapshot within its recorded turns. That holds the rest of the record.
 //
 // # Why it is right

@@ -219,7 +219,8 @@ func (m *machine) onAck(out *output, sig *channel.Signal) {
 	if out.noteParking(sig); sig.Flags&channel.Full != 0 {
 		m.sparesUntil = m.reportEnds()
 	}
-	if out.Open && (out.markAt != 0 || out.targetInDebt) && sig.Have >= out.Released { // S3: no frame is missing; a mark can only make up for a lost ACK
+	// S3: if no frame is missing, a mark can only make up for a lost ACK, or correct a late one.
+	if out.Open && (out.markAt != 0 && sig.Have >= out.Released || out.markAt == 0 && out.targetInDebt) {
 		out.markDelay = m.MarkMax
 		m.markLater(out)
 	}
