@@ -28,6 +28,7 @@ import (
 	"github.com/askback/askback/internal/connector/source"
 	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/savepoint"
+	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/nightly"
 	"github.com/askback/askback/spout"
@@ -54,6 +55,9 @@ type history struct {
 	copied  bool // a directory was replaced by its copy, so only content tells a rotated file
 	lossy   bool // files are deleted
 	banners bool // a generation may have been seen with no more than another one has too
+
+	inCluster bool // its tasks share nothing
+	rules     rules.Rules
 
 	run   *localrun.Run // nil while it stands
 	tasks []*modelTask
@@ -96,6 +100,9 @@ func (h *history) report(text string) {
 	h.note("REPORT", text)
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if isReport(text, saySole) && h.inCluster && len(h.tasks) > 1 {
+		return
+	}
 	if !isReport(text, sayHole) || !h.rotating.Load() && !h.racing && len(h.tasks) == 1 || h.lossy { // the rotators of the model take longer than any grace
 		h.reports = append(h.reports, text)
 	}
@@ -108,8 +115,8 @@ func (h *history) said() []string {
 }
 
 func (h *history) open(index, tasks int) stream.Reader[string] {
-	task := bolt.Task{Parallel: tasks}
-	task.Alias.Index = index
+	task := bolt.Task{Parallel: tasks, Rules: int(h.rules)}
+	task.Alias.Index, task.Strategy.InCluster = index, h.inCluster
 	r := h.source.New()
 	must.Do(h.t, r.(spout.Opener).Open(modelContext{task: task}))
 	return r
@@ -126,7 +133,7 @@ func (h *history) start() {
 	if h.run != nil {
 		return
 	}
-	h.note("START", len(h.tasks))
+	h.note("START", len(h.tasks), h.inCluster)
 	h.run = new(localrun.Run)
 	for i := range h.tasks {
 		h.restore(i)
@@ -151,14 +158,14 @@ func (h *history) snapshot(i int) {
 	t.snapshot, h.out, t.pending = t.reader.Position(nil), append(h.out, t.pending...), nil
 }
 
-func (h *history) rescale(tasks int) {
+func (h *history) rescale(tasks int, inCluster bool) {
 	var left [][]byte
 	for i, t := range h.tasks {
 		h.snapshot(i)
 		left = append(left, must.Get(t.reader.(savepoint.Carrier).Leave()))
 	}
 	h.kill()
-	h.tasks = nil
+	h.tasks, h.inCluster = nil, inCluster
 	for i := range tasks {
 		r := h.open(i, tasks)
 		must.Do(h.t, r.(savepoint.Carrier).Enter(left, false))
@@ -206,7 +213,7 @@ func (h *history) step() {
 		must.Do(h.t, h.tasks[i].reader.(io.Closer).Close())
 		h.restore(i)
 	case n < 5:
-		h.rescale(1 + h.random.IntN(3))
+		h.rescale(1+h.random.IntN(3), h.random.IntN(3) == 0)
 	case n < 25:
 		h.snapshot(i)
 	default:
@@ -292,6 +299,7 @@ func (h *history) act(random *rand.Rand) {
 func runHistory(t *testing.T, seed uint64) {
 	random := rand.New(rand.NewPCG(seed, 0))
 	h := &history{t: t, random: rand.New(rand.NewPCG(seed, 1)), root: must.Get(filepath.EvalSymlinks(t.TempDir())), lossy: random.IntN(2) == 0}
+	h.inCluster = h.random.IntN(4) == 0
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	h.ctx = ctx

@@ -26,6 +26,8 @@ type followInput struct {
 	binary bool
 	news   chan struct{} // for its listing
 
+	scattered bool // the tasks have their files from release 0.2, by their first records
+
 	joined sync.Once
 	of     *tracker
 	shares bool // that with the other tasks
@@ -46,28 +48,42 @@ func newFollowInput(o *followOptions, task bolt.Task, binary bool) *followInput 
 
 // inherits reports whether a generation goes to the task of the one before.
 func (in *followInput) inherits() bool {
-	return !rules.Rules(in.task.Rules).FollowsFilesApart() && (in.task.Parallel <= 1 || !in.task.Strategy.InCluster)
+	return !rules.Rules(in.task.Rules).FollowsFilesApart() && !(in.scattered && in.isolated())
 }
 
-// Regroup implements source.Regrouper.
-func (in *followInput) Regroup(at any) string {
-	file := at.(*followedEnd).File
-	if in.inherits() {
+// isolated reports whether there are other tasks, with which this one cannot share a tracker.
+func (in *followInput) isolated() bool { return in.task.Parallel > 1 && in.task.Strategy.InCluster }
+
+// soleGroup is that of all partitions if one task reads them.
+const soleGroup = "all"
+
+// sole reports whether one of several tasks reads all files.
+func (in *followInput) sole() bool { return in.inherits() && in.isolated() }
+
+// group returns that of a generation's partitions.
+func (in *followInput) group(file *followedFile) string {
+	switch {
+	case in.sole():
+		return soleGroup
+	case in.inherits():
 		return file.series()
 	}
 	return file.Group
 }
 
+// Regroup implements source.Regrouper.
+func (in *followInput) Regroup(at any) string { return in.group(at.(*followedEnd).File) }
+
 // join returns the tracker. The first call puts the input in the place of the task's last incarnation.
 func (in *followInput) join(ctx context.Context) *tracker {
 	in.joined.Do(func() {
 		run, tasks, index := localrun.Of(ctx), 1, 0
-		if in.shares = in.task.Parallel > 1 && in.inherits() && run != nil && !run.Replay && ctx.Err() == nil; in.shares {
+		if in.shares = in.task.Parallel > 1 && in.inherits() && !in.isolated() && run != nil && !run.Replay && ctx.Err() == nil; in.shares {
 			tasks, index = in.task.Parallel, in.task.Alias.Index
 		}
 		begin := func() localrun.Service {
 			t := &tracker{followOptions: in.followOptions, task: in.task, binary: in.binary, inputs: make([]*followInput, tasks), said: map[string]bool{}}
-			t.apart, t.news = in.task.Parallel > tasks, t.wakeListings
+			t.apart, t.news = in.task.Parallel > tasks && !in.sole(), t.wakeListings
 			t.last = &survey{of: in.selection, apart: t.apart, groupOf: func(head []byte) (string, bool) { return t.records.groupOf(head, t.binary) }}
 			return t
 		}
@@ -132,6 +148,7 @@ func (in *followInput) generation(name string, at followedEnd, ended bool) *gene
 
 // Learn implements source.Learner, so that no generation claims another's file.
 func (in *followInput) Learn(ctx context.Context, known source.Known) {
+	in.scattered = !known.Grouped
 	in.join(ctx)
 	for name, p := range known.Positions {
 		in.generation(name, *p.Value.(*followedEnd), known.Ended[name])
@@ -161,6 +178,11 @@ func (in *followInput) learn(known connect.Known[followedEnd]) (absent int) {
 // another task just has.
 func (in *followInput) List(ctx context.Context, known connect.Known[followedEnd]) (l connect.Listing[followedEnd], err error) {
 	t := in.join(ctx)
+	if in.sole() && !known.Mine(soleGroup) {
+		return l, nil
+	} else if in.sole() {
+		t.report(ctx, "", saySole, in.task.Parallel)
+	}
 	t.surveying.Lock()
 	defer t.surveying.Unlock()
 	for absent := in.learn(known); absent >= 0 || ctx.Err() != nil; absent = in.learn(known) {
@@ -310,7 +332,7 @@ func (in *followInput) listKnown(ctx context.Context, known connect.Known[follow
 			file.After = ""
 			p.Name, p.Group, p.Start = fmt.Sprint(g.key, "+", part+1), file.Group, known.Positions[c.name]
 			if p.Start.File = &file; !t.apart && in.inherits() {
-				p.Group = file.series()
+				p.Group = in.group(&file)
 			}
 			if newest()[t.seriesOf(string(file.Log))] != c {
 				t.report(ctx, g.key, sayLate, h.path)
@@ -360,7 +382,7 @@ func (in *followInput) listFresh(ctx context.Context, known connect.Known[follow
 		if t.apart || !in.inherits() || file.Series == file.Group {
 			file.Series = ""
 		}
-		if !known.Mine(file.series()) {
+		if !known.Mine(in.group(file)) {
 			continue
 		}
 		if file.Since = min(t.last.since(before), time.Now().UnixNano()); before != nil {
@@ -390,7 +412,7 @@ func (in *followInput) listFresh(ctx context.Context, known connect.Known[follow
 		g.home, g.judged = home{logFile: f, text: file.fingerprint, length: file.Size, live: f.role == roleLive, shape: file.Shape}, t.surveys.Load()
 		g.mu.Unlock()
 		t.assign(f.real, g)
-		listed = append(listed, connect.Partition[followedEnd]{Name: name, End: file.Size, Start: start, Group: file.series(), After: string(file.After)})
+		listed = append(listed, connect.Partition[followedEnd]{Name: name, End: file.Size, Start: start, Group: in.group(file), After: string(file.After)})
 	}
 	return listed, nil
 }

@@ -34,9 +34,9 @@ type followedEnd = recordEnd[followedFile]
 // A tracker knows where the generations of a source are. It alone decides that, for the listings and
 // for the readers: if they disagreed, a copy would be read both as a new file and as the old one.
 //
-// The tasks of a local run share one. Then a new generation goes to the task that has its log. Tasks
-// that are apart, as on a cluster, have one each, and a generation goes to the task of its first record:
-// that is the same in all its forms, so that task alone judges it (ADR 0083).
+// The tasks of a local run share one. Then a new generation goes to the task that has its log. On a
+// cluster one task has all. Tasks that are apart, as release 0.2 has left them, have one each, and a
+// generation goes to the task of its first record, which is the same in all its forms (ADR 0083).
 type tracker struct {
 	*followOptions
 	task   bolt.Task // any of them

@@ -15,6 +15,7 @@ import (
 	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/stored/rules"
 )
 
 // kind tells the positions of Askback's connectors apart, which JSON would read into each other's types.
@@ -49,6 +50,7 @@ var errUnlisted = errors.New("only some of its tasks had listed their partitions
 // ended ones too, so that no listing finds one of them anew.
 func (r *reader) Enter(left [][]byte, _ bool) error {
 	defer func() { r.final = r.final && len(r.resumable()) == 0 }() // no snapshot may look as if the task had ended
+	defer r.markGrouped()
 	own := int(r.self.Alias.Index)
 	if len(left) == r.self.Parallel {
 		if moves, err := r.regroups(left); err != nil {
@@ -79,13 +81,26 @@ func (r *reader) Enter(left [][]byte, _ bool) error {
 			continue
 		case twin != nil && !twin.ended:
 			return bolt.Permanent(fmt.Errorf("two tasks have read a partition of the name %s: keep the number of the source's tasks until one of the two has ended", p.name))
-		case len(r.byName) >= maxPartitions:
-			return bolt.Permanent(fmt.Errorf("a task would have more than %d partitions: give the source more tasks", maxPartitions))
+		case len(r.byName) >= r.most():
+			return bolt.Permanent(fmt.Errorf("a task would have more than %d partitions: give the source more tasks", r.most()))
 		}
 		p.id, r.clocks.Newest = r.nextID, max(r.clocks.Newest, p.clock.Last)
 		r.add(p)
 	}
 	return nil
+}
+
+func (r *reader) markGrouped() {
+	_, can := r.input.Of.(Regrouper)
+	r.grouped = can && !rules.Rules(r.self.Rules).FollowsFilesApart()
+}
+
+// most returns how many partitions the task may have. A Regrouper may give it the share of all tasks.
+func (r *reader) most() int {
+	if _, can := r.input.Of.(Regrouper); can {
+		return maxPartitions * r.self.Parallel
+	}
+	return maxPartitions
 }
 
 // regroups reports whether a partition has to go to another task, although their number stays.

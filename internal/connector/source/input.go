@@ -46,6 +46,10 @@ type Known struct {
 	Positions map[string]Position
 	Ended     map[string]bool
 	Mine      func(group string) bool
+
+	// Grouped tells a Regrouper that its tasks have begun, or taken over their partitions, under rules
+	// after those of release 0.2. All tasks agree on it.
+	Grouped bool
 }
 
 // A Listing is a connect.Listing.

@@ -140,7 +140,7 @@ func (l *lister) known() Known {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.changed.Store(false)
-	k := Known{First: !l.last.listed, Positions: make(map[string]Position, len(r.byName)), Ended: map[string]bool{}, Mine: l.mine}
+	k := Known{First: !l.last.listed, Positions: make(map[string]Position, len(r.byName)), Ended: map[string]bool{}, Mine: l.mine, Grouped: r.grouped}
 	for name, p := range r.byName {
 		if k.Positions[name] = p.at; p.ended {
 			k.Ended[name] = true
@@ -207,8 +207,8 @@ func (l *lister) merge(n *news, known Known, listing Listing) error {
 				continue
 			case x.Name == "" || max(len(x.Name), len(group)) > maxText:
 				return bolt.Permanent(fmt.Errorf("partition %.100q: its name and its group must have 1 to %d bytes", x.Name, maxText))
-			case len(r.byName) >= maxPartitions:
-				return bolt.Permanent(fmt.Errorf("a task has more than %d partitions: read fewer, or give the source more tasks", maxPartitions))
+			case len(r.byName) >= r.most():
+				return bolt.Permanent(fmt.Errorf("a task has more than %d partitions: read fewer, or give the source more tasks", r.most()))
 			}
 			at := positionOf(reflect.ValueOf(x.Start).Elem())
 			p = &partition{name: x.Name, group: x.Group, after: r.byName[x.After], base: at.Offset, at: at, clock: eventtime.NewClock(x.Name)}

@@ -29,6 +29,7 @@ var positionForm = fmt.Append(nil, "partitions", stored.Partitions, " ")
 const (
 	flagListed, flagEnded = 1, 1
 	flagFinal, flagIdle   = 2, 2
+	flagGrouped           = 4
 )
 
 func flag(on bool, bit byte) byte {
@@ -55,11 +56,12 @@ func (t *table) appendPosition(dst []byte, tasks int) ([]byte, error) {
 }
 
 func (t *table) appendListing(dst []byte) []byte {
-	return binary.AppendUvarint(append(dst, flag(t.listed, flagListed)|flag(t.final, flagFinal)), uint64(t.atOnce))
+	return binary.AppendUvarint(append(dst, flag(t.listed, flagListed)|flag(t.final, flagFinal)|flag(t.grouped, flagGrouped)), uint64(t.atOnce))
 }
 
 func (t *table) decodeListing(r *position.Reader) {
 	flags := r.Byte()
+	t.grouped = flags&flagGrouped != 0
 	t.listed, t.final, t.atOnce = flags&flagListed != 0, flags&flagFinal != 0, int(min(r.Uvarint(), maxPartitions))
 }
 

@@ -70,6 +70,7 @@ func (r *reader) Open(ctx bolt.Context) error {
 		return err
 	}
 	r.input = *in
+	r.markGrouped()
 	r.reports.tell, r.reports.what = in.Report, "the source cannot report its positions, will retry"
 	r.releases.tell, r.releases.what = in.Release, "the source cannot release its input, will retry"
 	return nil

@@ -25,6 +25,8 @@ type table struct {
 	done   int64 // see Progress
 	size   int   // of the partitions in the last position
 
+	grouped bool // see Known.Grouped
+
 	// The lister reads at and ended of the partitions, and sets their end and lag, under mu. It adds
 	// those that it finds to byName at once: the task may be held back, and take them much later.
 	mu     sync.Mutex
