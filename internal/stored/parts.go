@@ -14,6 +14,8 @@ const (
 	Core = 8
 	// CoreDelta stands in its place in an increment that has only the changes of that part.
 	CoreDelta = 0
+	// Packed stands in front of that part, or of the machine's, if it is compressed: blocks of S2 follow, each behind its length.
+	Packed = 0xfe
 	// State is that of keyed state within a snapshot. Manifest stands in its place for state in
 	// files, and covers those files. A new version of either must be above both.
 	State    = 2

@@ -1,7 +1,12 @@
 package task
 
 import (
+	"bytes"
 	"fmt"
+	"slices"
+	"weak"
+
+	"github.com/klauspost/compress/s2"
 
 	"github.com/askback/askback/internal/base/delta"
 	"github.com/askback/askback/internal/recovery"
@@ -11,8 +16,17 @@ import (
 // A lastOwn is the core's part of a spout's newest snapshot, if that is large: a position has all
 // partitions, and few of them move. An increment then holds only a delta, behind stored.CoreDelta.
 type lastOwn struct {
-	own, spare []byte // they take turns, so that a snapshot leaves no garbage
-	deltas     int    // bytes since the last full snapshot
+	own    []byte
+	spare  weak.Pointer[[]byte] // they take turns, so that a snapshot seldom leaves garbage
+	deltas int                  // bytes since the last full snapshot
+}
+
+// buffer returns room for the next own.
+func (l *lastOwn) buffer() []byte {
+	if b := l.spare.Value(); b != nil {
+		return *b
+	}
+	return nil
 }
 
 // large reports whether increments hold deltas of own.
@@ -23,13 +37,50 @@ func (d *snapshots) large(own []byte) bool {
 // next returns what a snapshot stores of own, which it keeps.
 func (l *lastOwn) next(own []byte, full bool) []byte {
 	was := l.own
-	if l.own, l.spare = own, nil; full || was == nil {
+	if l.own, l.spare = own, (weak.Pointer[[]byte]{}); full || was == nil {
 		l.deltas = 0
-		return append([]byte(nil), own...)
+		return pack(own)
 	}
-	part := delta.Append([]byte{stored.CoreDelta}, was, own)
-	l.spare, l.deltas = was[:0], l.deltas+len(part)
+	part := pack(delta.Append([]byte{stored.CoreDelta}, was, own))
+	l.spare, l.deltas = weak.Make(new(was[:0])), l.deltas+len(part)
 	return part
+}
+
+// packBlock is how many bytes are compressed at once.
+const packBlock = 256 << 10
+
+// pack compresses a large part of such a snapshot. The rows of a position are much alike, and so are the
+// determinants that have found them.
+func pack(part []byte) []byte {
+	if len(part) <= recovery.LargePosition {
+		return part
+	}
+	packed, room := []byte{stored.Packed}, make([]byte, s2.MaxEncodedLen(min(len(part), packBlock)))
+	for block := range slices.Chunk(part, packBlock) {
+		packed = stored.AppendText(packed, s2.Encode(room, block))
+	}
+	return packed
+}
+
+// unpack reverses pack.
+func unpack(packed []byte) (part []byte, err error) {
+	rest, ok := bytes.CutPrefix(packed, []byte{stored.Packed})
+	if !ok {
+		return packed, nil
+	}
+	for len(rest) > 0 {
+		var block []byte
+		block, rest, ok = stored.CutText(rest)
+		n, err := s2.DecodedLen(block)
+		if !ok || err != nil || n > packBlock {
+			return nil, s2.ErrCorrupt
+		}
+		part = slices.Grow(part, n)[:len(part)+n]
+		if _, err := s2.Decode(part[len(part)-n:], block); err != nil {
+			return nil, err
+		}
+	}
+	return part, nil
 }
 
 // ownAfter returns the core's part of a snapshot, given that of the one before.

@@ -142,7 +142,9 @@ func (d *snapshots) storeCapture() {
 		return
 	}
 	machine := d.machine.Capture(nil, s.full)
-	d.source.captured(machine)
+	if d.source.captured(machine); d.last.own != nil {
+		machine = pack(machine)
+	}
 	s.size = len(s.own) + len(machine) + len(s.keyed)
 	d.env.Store(d.era, [][]byte{
 		binary.AppendUvarint(nil, uint64(len(s.own))), s.own,
@@ -238,7 +240,7 @@ func (d *snapshots) findUnsaved() {
 
 // encode returns the core's own part of a snapshot: counts, routing cursors, and from at on the operator's position or state.
 func (d *snapshots) encode() (b []byte, at int, err error) {
-	if b, err = d.appendDescription(d.appendMarks(append(d.last.spare, d.cfg.Rules.Core()))); err != nil {
+	if b, err = d.appendDescription(d.appendMarks(append(d.last.buffer(), d.cfg.Rules.Core()))); err != nil {
 		return nil, 0, err
 	}
 	b = binary.AppendUvarint(b, d.lost.Dead)
@@ -343,6 +345,12 @@ func cutSnapshot(snapshot []byte) (own, machine, keyed []byte, err error) {
 	machine, keyed, ok2 := stored.CutText(rest)
 	if !ok1 || !ok2 {
 		return nil, nil, nil, fmt.Errorf("%w: its parts do not add up", ErrSnapshot)
+	}
+	if own, err = unpack(own); err == nil {
+		machine, err = unpack(machine)
+	}
+	if err != nil {
+		return nil, nil, nil, fmt.Errorf("%w: %w", ErrSnapshot, err)
 	}
 	return own, machine, keyed, nil
 }

@@ -28,13 +28,12 @@ type fetcher struct {
 	over     bool        // it has reported the end, or an error that is no outage
 	waitedAt time.Time   // when its last Wait began
 	records  int         // since then, up to trickle
-	stop     func()
 	call     atomic.Int32
-	alarm    *time.Timer // makes it overdue; nil without a goroutine
+	stopped  atomic.Bool
+	cancel   atomic.Pointer[context.CancelFunc] // of its goroutine; a repeatable run has none
 
 	// For a Sleeper. Its goroutine ends when it has caught up, and rouse begins another.
 	sleep atomic.Int32
-	rouse func() // nil in a repeatable run
 }
 
 // The states of fetcher.sleep.
@@ -81,42 +80,58 @@ func (r *reader) begin(p *partition) {
 		f.free <- nil
 	}
 	if r.wake == nil {
-		f.stop = f.close
 		return
 	}
-	ctx, stop := context.WithCancel(r.ctx)
-	f.stop = func() { stop(); f.rouse() }
-	run := func() {
-		ended := true // also by runtime.Goexit
-		defer func() {
-			if ended {
-				f.close()
-				r.others.Done()
-			}
-		}()
-		ended = f.run(ctx)
-	}
-	f.rouse = func() {
-		if f.sleep.Swap(roused) == asleep {
-			go run()
-		}
-	}
-	f.alarm = time.AfterFunc(silence, func() {
+	r.others.Add(1)
+	go f.live()
+}
+
+// live is the goroutine. It makes what it needs itself, so that a sleeping fetcher is small.
+func (f *fetcher) live() {
+	r, ended := f.of, true // also by runtime.Goexit
+	ctx, cancel := context.WithCancel(r.ctx)
+	alarm := time.AfterFunc(silence, func() {
 		if f.call.CompareAndSwap(inRead, overdue) {
 			r.overdue.Store(true)
 			r.wake()
 		}
 	})
-	f.alarm.Stop()
-	r.others.Add(1)
-	go run()
+	alarm.Stop()
+	defer func() {
+		f.cancel.CompareAndSwap(&cancel, nil)
+		if cancel(); ended {
+			f.close()
+			r.others.Done()
+		}
+	}()
+	if f.cancel.Store(&cancel); !f.stopped.Load() {
+		ended = f.run(ctx, alarm)
+	}
+}
+
+func (f *fetcher) rouse() {
+	if f.sleep.Swap(roused) == asleep {
+		go f.live()
+	}
+}
+
+func (f *fetcher) stop() {
+	if f.of.wake == nil {
+		f.close()
+		return
+	}
+	f.stopped.Store(true)
+	if cancel := f.cancel.Load(); cancel != nil {
+		(*cancel)()
+	}
+	f.rouse()
 }
 
 // fetchAll fetches on the task's goroutine.
 func (r *reader) fetchAll() {
 	for _, p := range r.all {
 		if f := p.fetcher; f != nil && !f.over && len(f.free) > 0 {
-			f.fetch(r.ctx, <-f.free)
+			f.fetch(r.ctx, <-f.free, nil)
 		}
 	}
 }
@@ -142,7 +157,7 @@ func (f *fetcher) newBatch() *Batch {
 }
 
 // run reports false if the fetcher has only gone to sleep.
-func (f *fetcher) run(ctx context.Context) (ended bool) {
+func (f *fetcher) run(ctx context.Context, alarm *time.Timer) (ended bool) {
 	polls, outage := retry.Backoff{Min: time.Millisecond, Max: 100 * time.Millisecond}, outagePauses()
 	spins, futile := retry.Backoff{Min: time.Millisecond, Max: 8 * time.Millisecond}, 0
 	for f.sleep.Store(awake); !f.over && ctx.Err() == nil; f.sleep.Store(awake) {
@@ -150,7 +165,7 @@ func (f *fetcher) run(ctx context.Context) (ended bool) {
 		from := f.at.Offset
 		select {
 		case b := <-f.free:
-			err = f.fetch(ctx, b)
+			err = f.fetch(ctx, b, alarm)
 		case <-ctx.Done():
 			return true
 		}
@@ -206,20 +221,20 @@ func outagePauses() retry.Backoff {
 	return retry.Backoff{Min: 50 * time.Millisecond, Max: 2 * time.Second}
 }
 
-// fetch fills a batch, and passes it to the task unless it has no news.
-func (f *fetcher) fetch(ctx context.Context, b *Batch) error {
+// fetch fills a batch, and passes it to the task unless it has no news. The alarm makes it overdue.
+func (f *fetcher) fetch(ctx context.Context, b *Batch, alarm *time.Timer) error {
 	if b == nil {
 		b = f.newBatch()
 	}
 	b.reset(max(1, int(f.of.opened.Load())))
 	f.call.Store(inRead)
-	timed := f.caughtUp && f.alarm != nil // the task watches the others itself
+	timed := f.caughtUp && alarm != nil // the task watches the others itself
 	if timed {
-		f.alarm.Reset(silence)
+		alarm.Reset(silence)
 	}
 	err := guard.Call(f.of.self.Alias, func() error { return f.read(ctx, b) })
 	if timed {
-		f.alarm.Stop()
+		alarm.Stop()
 	}
 	wanted := f.call.Swap(notReading) != inRead
 	if ctx.Err() != nil { // an error may be no more than that
@@ -256,7 +271,7 @@ func (f *fetcher) read(ctx context.Context, b *Batch) error {
 			return err
 		}
 		f.reader = reader
-		if s, is := reader.(Sleeper); is && f.rouse != nil {
+		if s, is := reader.(Sleeper); is && f.of.wake != nil {
 			s.WakeBy(f.rouse)
 		}
 	}

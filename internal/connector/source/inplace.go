@@ -47,6 +47,7 @@ func (s *Slots) grow() {
 func (s *Slots) detach() {
 	s.b.values.SetLen(s.used)
 	truncate(s.b.values, s.b.Len)
+	*s = Slots{} // a sleeping reader keeps no batch
 }
 
 // A Format is the reading half of a format.Format, without its type.

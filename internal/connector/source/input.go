@@ -89,7 +89,7 @@ type Learner interface {
 	Learn(ctx context.Context, known Known)
 }
 
-// A Sleeper is a reader that needs no goroutine while it has caught up.
+// A Sleeper is a reader that needs no goroutine while it has caught up. The context of its calls ends then.
 type Sleeper interface {
 	// WakeBy precedes the first Read. The reader calls wake when it may have news, from any goroutine.
 	WakeBy(wake func())

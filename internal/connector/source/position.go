@@ -44,8 +44,12 @@ func (t *table) appendPosition(dst []byte, tasks int) ([]byte, error) {
 	dst = binary.AppendUvarint(append(dst, positionForm...), uint64(tasks))
 	dst = binary.AppendUvarint(t.appendListing(dst), t.nextID)
 	dst = binary.AppendVarint(dst, t.clocks.Newest)
-	dst = slices.Grow(binary.AppendUvarint(dst, uint64(len(t.all))), t.size)
-	defer func(from int) { t.size = max(0, len(dst)-from) }(len(dst))
+	size := 0
+	for _, p := range t.all {
+		at, _ := p.position() // append has the error
+		size += len(p.name) + len(p.group) + len(at) + 48
+	}
+	dst = slices.Grow(binary.AppendUvarint(dst, uint64(len(t.all))), size)
 	for _, p := range t.all {
 		var err error
 		if dst, err = p.append(dst); err != nil {

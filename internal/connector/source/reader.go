@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"reflect"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -214,7 +215,7 @@ func (r *reader) tidy(p *partition) {
 		if after := r.task.IdleAfter(); p.caughtUp && !p.idle && after > 0 {
 			r.reviewAt = min(r.reviewAt, p.heardAt+after)
 		}
-		p.batches = append(p.batches[:0], p.batches[1:]...)
+		p.batches = slices.Delete(p.batches, 0, 1)
 		p.fetcher.recycle(b)
 	}
 	r.count(p)

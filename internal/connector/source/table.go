@@ -23,7 +23,6 @@ type table struct {
 	left   int // partitions that have not ended
 	clocks *eventtime.Clocks
 	done   int64 // see Progress
-	size   int   // of the partitions in the last position
 
 	grouped bool // see Known.Grouped
 

@@ -350,7 +350,7 @@ func (l *determinantLog) appendCovered(dst []byte, number uint64) []byte {
 		return append(dst, 0)
 	}
 	record := encodeDeterminants(l.last-uint64(len(l.pending)-n), l.pending[:n])
-	return append(binary.AppendUvarint(dst, uint64(len(record))), record...)
+	return slices.Insert(record, 0, binary.AppendUvarint(dst, uint64(len(record)))...) // a large one has room for that
 }
 
 const determinantVersion = stored.Determinants
@@ -387,7 +387,13 @@ func fitting(entries []entry) (n int) {
 
 // encodeDeterminants encodes entries of which the last has a given number.
 func encodeDeterminants(last uint64, entries []entry) []byte {
-	b := make([]byte, 0, 16+6*len(entries))
+	size := 16 + 6*len(entries)
+	for i := range entries {
+		if n := len(entries[i].reason); n > 0 {
+			size += 4 + n
+		}
+	}
+	b := make([]byte, 0, size)
 	b = append(b, determinantVersion)
 	b = binary.AppendUvarint(b, last-uint64(len(entries))+1)
 	b = binary.AppendUvarint(b, uint64(len(entries)))
