@@ -161,7 +161,7 @@ func (c *cursor) locate(ctx context.Context, m *metadata) (*leader, error) {
 		return nil, err
 	}
 	if t.id != (topicID{}) {
-		c.at.Topic, c.at.Witness = t.id, witness{}
+		c.at.Topic, c.at.Witness, c.at.Earlier = t.id, witness{}, witness{}
 	}
 	return &l, c.validate(ctx, l)
 }

@@ -3,6 +3,7 @@
 package kafka_test
 
 import (
+	"slices"
 	"sync/atomic"
 	"testing"
 
@@ -183,6 +184,28 @@ func TestRecreatedWithoutTopicIDs(t *testing.T) {
 		close(done)
 		r.fails("was recreated")
 		r.has("a", "b")
+	})
+	t.Run("just before a stop", func(t *testing.T) {
+		b, topic, r := begin(t)
+		var held atomic.Bool
+		done := make(chan struct{})
+		putTexts(b, topic, 0, "c") // it brings a check, so the next one is a second away
+		r.has("a", "b", "c")
+		b.Fake.ControlKey(kmsg.Fetch.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+			held.Store(true)
+			b.Fake.SleepControl(func() { <-done })
+			return nil, nil, false
+		})
+		putTexts(b, topic, 0, "d") // it ends the fetch that waits
+		r.until("a fetch is held", held.Load)
+		recreate(b, topic, "u", "v", "w", "x", "y", "z")
+		close(done)
+		r.until("it has read on, or failed", func() bool { return slices.Contains(r.all(), "z") || r.over() })
+		if !r.over() {
+			r.stop()
+			r.start(textsOf(b, topic))
+		}
+		r.fails("was recreated")
 	})
 	t.Run("retention is no proof", func(t *testing.T) {
 		b, topic, r := begin(t)

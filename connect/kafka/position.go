@@ -18,6 +18,8 @@ type position struct {
 	Topic topicID `json:"topic"`
 	// Witness reveals it then.
 	Witness witness `json:"witness,omitzero"`
+	// Earlier is the witness of the last check. The records behind it may be of a new topic already.
+	Earlier witness `json:"earlier,omitzero"`
 	// End is where a bounded source ends; -1 if there is no such offset.
 	End int64 `json:"end"`
 	// Until, unless it is 0, moves End to the first record with at least this timestamp.
@@ -47,7 +49,7 @@ func (p position) reset(offset int64) position {
 	if offset < p.Offset {
 		p.Shift, p.End, p.SinceEnd = p.At()-offset, -1, 0
 	}
-	p.Offset, p.Epoch, p.Witness = offset, -1, witness{}
+	p.Offset, p.Epoch, p.Witness, p.Earlier = offset, -1, witness{}, witness{}
 	return p
 }
 

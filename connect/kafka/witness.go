@@ -36,11 +36,17 @@ func (c *cursor) hearWitness(ctx context.Context, l leader) (moved bool, err err
 		c.witness = witness{}
 		return false, nil
 	}
-	switch same, err := c.has(ctx, l, c.witness); {
+	w := c.witness
+	same, err := c.has(ctx, l, w)
+	if e := c.at.Earlier; same && err == nil && 0 < e.Next && e.Next < w.Next { // the task was restored
+		w = e
+		same, err = c.has(ctx, l, w)
+	}
+	switch {
 	case err != nil:
 		return false, err
 	case same:
-		c.witness, c.witnessedAt = c.at.Witness, time.Now()
+		c.witness, c.at.Earlier, c.witnessedAt = c.at.Witness, c.at.Witness, time.Now()
 		return false, nil
 	}
 	m, err := c.describe(ctx, time.Now())
@@ -48,7 +54,7 @@ func (c *cursor) hearWitness(ctx context.Context, l leader) (moved bool, err err
 		return false, err
 	}
 	return true, c.beginAnew(ctx, m, fmt.Sprintf("topic %s was recreated or truncated, or this is another cluster: "+
-		"offset %d of partition %d no longer has the record that was read there", c.id.topic, c.witness.Next-1, c.id.number))
+		"offset %d of partition %d no longer has the record that was read there", c.id.topic, w.Next-1, c.id.number))
 }
 
 // has is false only if the partition has something else in the place of a witness. An offset outside
