@@ -95,7 +95,7 @@ func (r *receiver) listen(ctx context.Context) error {
 	if r.temporary() && r.run.Draining() {
 		return nil
 	}
-	s, err := newServer(r.opened, r.server, r.opened.guard(r.server.Token, http.HandlerFunc(r.post), r.refuse), r.knowsSenders(), r)
+	s, err := newServer(r.opened, r.server, r.opened.guard(r.server.Token, http.HandlerFunc(r.post), r.refuse), r.knowsSenders(), r, r.unread)
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE): // as by a predecessor that has yet to end
 		return bolt.Outage(fmt.Errorf("%w: end the process that has the port, or choose another", err))

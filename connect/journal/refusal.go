@@ -37,6 +37,8 @@ func (r *receiver) refused(req *http.Request, status int, err error) {
 		f.Reason = refusals.Stray
 	case http.StatusBadRequest, http.StatusUnsupportedMediaType:
 		f.Reason = refusals.Malformed
+	case http.StatusRequestHeaderFieldsTooLarge:
+		f.Reason = refusals.TooLarge
 	case http.StatusRequestEntityTooLarge:
 		if f.Reason = refusals.TooLarge; !errors.Is(err, errTooLarge) {
 			f.Text = fmt.Sprintf("its body has more than %d bytes, which follows from %s", r.opened.opt.MaxBody, r.opened.boundBy)
@@ -62,6 +64,13 @@ func (r *receiver) Write(line []byte) (int, error) {
 		r.count(f, from, "in the TLS handshake")
 	}
 	return len(line), nil
+}
+
+// unread notes a request that no handler has seen.
+func (r *receiver) unread(c net.Conn) {
+	f := refusals.Refusal{Reason: refusals.Stray, Text: "it is no valid HTTP request, or its headers are incomplete or have more than 128 KiB: check the sender's address and the proxy"}
+	f.Stranger, _, _ = net.SplitHostPort(c.RemoteAddr().String())
+	r.count(f, c.RemoteAddr().String(), "before its body")
 }
 
 func (r *receiver) count(f refusals.Refusal, from, how string) {

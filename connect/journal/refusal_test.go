@@ -200,3 +200,20 @@ func TestCertificateThatCurlRejects(t *testing.T) {
 	h.counts("tls", 3)
 	h.warns(true)
 }
+
+func TestLargeHeadersAreReported(t *testing.T) {
+	t.Parallel()
+	h := watch(t, events())
+	h.post(200, "", `{"N":1}`, "X-Long: "+strings.Repeat("x", 17<<10))
+	h.post(431, "20 KiB", `{"N":2}`, "X-Long: "+strings.Repeat("x", 30<<10))
+	h.counts("too_large", 1)
+	for _, request := range []string{"", "no request\r\n\r\n", "POST / HTTP/1.1\r\nX-Long: " + strings.Repeat("x", 200<<10)} {
+		c := must.Get(net.Dial("tcp", strings.TrimPrefix(h.url(), "http://")))
+		_, _ = c.Write([]byte(request)) // the server may have closed it
+		must.Do(t, c.Close())
+	}
+	h.counts("stray", 2)
+	if h.finish("{1 }"); !strings.Contains(h.log, "status 431") || strings.Count(h.log, "128 KiB") != 2 {
+		t.Errorf("the log is:\n%s", h.log)
+	}
+}

@@ -12,6 +12,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -43,12 +44,12 @@ func NewServer(j *Journal, opt ServerOptions) (*Server, error) {
 	if opt.Token != "" && len(opt.Token) < minToken {
 		return nil, fmt.Errorf("journal: the token has fewer than %d characters", minToken)
 	}
-	return newServer(j, opt, j.guard(opt.Token, j.Handler(), j.refuse), opt.Token != "", io.Discard)
+	return newServer(j, opt, j.guard(opt.Token, j.Handler(), j.refuse), opt.Token != "", io.Discard, func(net.Conn) { j.stats.refused.Add(1) })
 }
 
 // newServer is NewServer for any handler. Known reports that only known senders get through.
-// Lines gets the HTTP server's log, as of failed handshakes.
-func newServer(j *Journal, opt ServerOptions, handler http.Handler, known bool, lines io.Writer) (*Server, error) {
+// Lines gets the HTTP server's log, as of failed handshakes. Unread is told of a connection whose request net/http has refused by itself.
+func newServer(j *Journal, opt ServerOptions, handler http.Handler, known bool, lines io.Writer, unread func(net.Conn)) (*Server, error) {
 	listener, err := net.Listen("tcp", opt.Addr)
 	if err != nil {
 		return nil, fmt.Errorf("journal: %w", err)
@@ -62,13 +63,25 @@ func newServer(j *Journal, opt ServerOptions, handler http.Handler, known bool, 
 	if opt.TLS != nil {
 		listener = tls.NewListener(listener, opt.TLS)
 	}
+	var unhandled sync.Map // the connections whose request has begun, and has not reached the handler
 	return &Server{
 		listener: listener,
 		http: http.Server{
-			Handler: handler,
+			ConnContext: func(ctx context.Context, c net.Conn) context.Context { return context.WithValue(ctx, &unhandled, c) },
+			Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				unhandled.Delete(r.Context().Value(&unhandled))
+				handler.ServeHTTP(w, r)
+			}),
+			ConnState: func(c net.Conn, state http.ConnState) {
+				if state == http.StateActive {
+					unhandled.Store(c, nil)
+				} else if _, was := unhandled.LoadAndDelete(c); was && state == http.StateClosed {
+					unread(c)
+				}
+			},
 			// A sender that dawdles holds room that others need.
 			ReadHeaderTimeout: 10 * time.Second, ReadTimeout: 30 * time.Second, WriteTimeout: 30*time.Second + 2*j.opt.Timeout,
-			IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 16 << 10,
+			IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 128 << 10,
 			ErrorLog: log.New(lines, "", 0), DisableGeneralOptionsHandler: true, // "OPTIONS *" is a health check too
 		},
 	}, nil
@@ -131,6 +144,16 @@ func (j *Journal) guard(token string, next http.Handler, refuse func(http.Respon
 				refuse(w, r, errToken)
 				return
 			}
+		}
+		size := len(r.RequestURI)
+		for name, values := range r.Header {
+			for _, v := range values {
+				size += len(name) + len(v)
+			}
+		}
+		if size > 20<<10 { // here, since net/http would not tell why it refuses
+			refuse(w, r, &requestError{http.StatusRequestHeaderFieldsTooLarge, "its address and headers have more than 20 KiB: let the sender or the proxy set fewer"})
+			return
 		}
 		next.ServeHTTP(w, r)
 	})
