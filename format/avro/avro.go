@@ -69,6 +69,7 @@ type coder struct {
 	registry *registry.Client         // nil if it is plain
 	writers  *registry.Cache[reader]
 	id       *registry.Cache[uint32] // one entry: of the format's schema
+	lookout  registry.Lookout
 
 	library  func() (*avro.Schema, error)  // own, for decodeAsEarlier
 	resolved *registry.Cache[*avro.Schema] // likewise
@@ -276,6 +277,9 @@ func (d *decoder) decode(ctx context.Context, read reader, body []byte, v any) (
 func (c *coder) Append(ctx context.Context, dst []byte, v any) ([]byte, error) {
 	if c.registry != nil {
 		id, err := c.id.Get(ctx, registry.Key{})
+		if err == nil {
+			err = c.lookout.Check(ctx, c.registry)
+		}
 		if err != nil {
 			return dst, err
 		}

@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"reflect"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -20,6 +21,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/format"
 	"github.com/askback/askback/format/avro"
+	"github.com/askback/askback/format/internal/registry"
 	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/testkit/must"
@@ -504,6 +506,56 @@ func TestRulesAreLoud(t *testing.T) {
 	must.Get(must.Get(avro.Registered[Order](checked, schema).NewEncoder()).Append(ctx, nil, &order))
 	if len(w.all) != 2 || !strings.Contains(w.all[0], "JSONATA") || !strings.Contains(w.all[1], "CEL") {
 		t.Errorf("warned of %q", w.all)
+	}
+}
+
+func TestRuleIsAddedWhileASinkRuns(t *testing.T) {
+	defer func(d time.Duration) { registry.RecheckEvery = d }(registry.RecheckEvery)
+	registry.RecheckEvery = time.Millisecond
+	var answer atomic.Value
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = fmt.Fprint(w, answer.Load()) }))
+	defer server.Close()
+	ctx, w := listen(t)
+	e := must.Get(avro.Registered[Order](format.Registry{URL: server.URL, Subject: "s"}, schema).NewEncoder())
+	writeUntil := func(holds func(error) bool) (err error) {
+		for end := time.Now().Add(time.Minute); time.Now().Before(end); {
+			if _, err = e.Append(ctx, nil, &order); holds(err) {
+				break
+			}
+		}
+		return err
+	}
+	answer.Store(fmt.Sprintf(`{"id":1,"version":1,"schema":%q}`, schema))
+	must.Get(e.Append(ctx, nil, &order))
+	answer.Store("<html>")
+	if err := writeUntil(func(err error) bool { return err != nil || w.all != nil }); err != nil || len(w.all) != 1 {
+		t.Fatalf("in an outage: %v, with the warnings %q", err, w.all)
+	}
+	answer.Store(fmt.Sprintf(`{"id":2,"version":2,"schema":%q,"ruleSet":{"domainRules":[{"name":"it","mode":"WRITEREAD","type":"ENCRYPT"}]}}`, schema))
+	wantFailure(t, writeUntil(func(err error) bool { return err != nil }), "would write clear text")
+	_, err := e.Append(ctx, nil, &order)
+	wantFailure(t, err, "would write clear text")
+}
+
+func TestSubjectThatASourceMayNotRead(t *testing.T) {
+	for status, warnings := range map[int]int{http.StatusForbidden: 1, http.StatusInternalServerError: 1, http.StatusNotFound: 0} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path != "/schemas/ids/1" {
+				w.WriteHeader(status)
+			}
+			_, _ = fmt.Fprintf(w, `{"schema":%q}`, schema)
+		}))
+		for _, subject := range []string{"", "s"} {
+			ctx, w := listen(t)
+			d := must.Get(avro.Registered[Order](format.Registry{URL: server.URL, Subject: subject}, schema).NewDecoder())
+			for range 2 {
+				must.Do(t, d.Decode(ctx, []byte(one+body), new(Order)))
+			}
+			if len(w.all) != warnings || warnings > 0 && !strings.Contains(w.all[0], "migration rule") {
+				t.Errorf("status %d, subject %q: the warnings are %q", status, subject, w.all)
+			}
+		}
+		server.Close()
 	}
 }
 

@@ -58,6 +58,7 @@ type coder struct {
 	outlines *registry.Cache[*comparison]
 	earlier  *registry.Cache[*comparison] // the same for a log of release 0.2
 	target   *registry.Cache[*comparison] // one entry, and one with the id 1 for a log of release 0.2
+	lookout  registry.Lookout
 }
 
 func newCoder(zero any, r *format.Registry, get func(any) proto.Message, set func(any, proto.Message)) framing.Coder {
@@ -211,6 +212,9 @@ func (f *coder) Append(ctx context.Context, dst []byte, v any) ([]byte, error) {
 			key.ID = 1
 		}
 		to, err := f.target.Get(ctx, key)
+		if err == nil {
+			err = f.lookout.Check(ctx, f.registry)
+		}
 		if err != nil {
 			return dst, err
 		}

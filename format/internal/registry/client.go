@@ -165,6 +165,7 @@ func (c Client) Foreign(ctx context.Context, id Key, s Schema, names []string, c
 		return c.Unreadable(ctx, cause)
 	}
 	subjects, err := c.subjects(ctx, id)
+	err = passing(err)
 	for _, subject := range subjects {
 		var all []Schema
 		topic := cmp.Or(subject[:strings.LastIndexByte(subject, '-')+1], c.context())

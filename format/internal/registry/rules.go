@@ -9,6 +9,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/sr"
 
@@ -61,19 +63,67 @@ func (c Client) CheckReading(ctx context.Context, id Key, s Schema, lacks bool, 
 	if err := cmp.Or(c.checkRules(ctx, list, "READ", false), c.checkRules(ctx, s.Rules.Migration, "DOWNGRADE", !lacks)); err != nil {
 		return err
 	}
-	subjects, err := c.subjects(ctx, id)
+	subjects, blind := c.subjects(ctx, id)
+	err := passing(blind)
+	if subjects != nil {
+		blind = nil
+	} else if id.ID == 0 {
+		blind = errNoSubject
+	}
 	for _, subject := range subjects { // a rule for upgrades is on the newer schema
 		newest, failed := c.version(ctx, subject, "latest")
-		if err = errors.Join(err, passing(failed)); failed == nil && newest.Text != s.Text {
+		if err, blind = errors.Join(err, passing(failed)), errors.Join(blind, failed); failed == nil && newest.Text != s.Text {
 			if err := c.checkRules(ctx, newest.Rules.Migration, "UPGRADE", !lacks); err != nil {
 				return err
 			}
 		}
 	}
-	if !lacks { // there could be only a warning
+	if lacks && err != nil { // else there could be only a warning
+		return c.outage(err)
+	}
+	if blind != nil && (err != nil || denied(blind) || errors.Is(blind, errNoSubject)) {
+		Warn(ctx, fmt.Errorf("the source cannot see whether a migration rule applies to schema %v, since it cannot read its subject: %v", id, c.outage(blind)))
+	}
+	return nil
+}
+
+var errNoSubject = errors.New("a GUID names none: set Registry.Subject")
+
+func denied(err error) bool {
+	answer, ok := errors.AsType[*sr.ResponseError](err)
+	return ok && (answer.StatusCode == http.StatusUnauthorized || answer.StatusCode == http.StatusForbidden)
+}
+
+// RecheckEvery is how often a sink that writes looks for new rules. Only tests change it.
+var RecheckEvery = time.Minute
+
+// A Lookout finds the rules that a subject gets while its sinks run. It holds no goroutine.
+type Lookout struct {
+	rests   atomic.Bool
+	version int // 0 before the first call; only who has set rests uses it
+}
+
+// Check is called for each value, once the sink has its schema. An outage only warns: the sink can write without the registry.
+func (l *Lookout) Check(ctx context.Context, c *Client) error {
+	if l.rests.Load() || l.rests.Swap(true) {
 		return nil
 	}
-	return c.outage(err)
+	if l.version != 0 {
+		brief, cancel := context.WithTimeout(ctx, 2*time.Second)
+		defer cancel()
+		if newest, err := c.version(brief, c.Subject, "latest"); err != nil && !absent(err) {
+			reading.WarnOnce(ctx, "the sink cannot see whether its subject has new rules, will retry", c.outage(err))
+		} else if newest.Version != l.version {
+			if err := c.checkWriting(ctx, newest); err != nil {
+				l.rests.Store(false)
+				return err
+			}
+			l.version = newest.Version
+		}
+	}
+	l.version = cmp.Or(l.version, -1)
+	time.AfterFunc(RecheckEvery, func() { l.rests.Store(false) })
+	return nil
 }
 
 // subjects returns those that have the schema of an id, or else the declared one.
@@ -88,7 +138,7 @@ func (c Client) subjects(ctx context.Context, id Key) (names []string, err error
 	if names == nil && c.Subject != c.context() {
 		names = []string{c.Subject}
 	}
-	return names, passing(err)
+	return names, err
 }
 
 // passing returns an error unless it says that this registry will never tell. A source may have no right to read
