@@ -81,6 +81,9 @@ func (d *csvDecoder[T]) Decode(ctx context.Context, record []byte, v *T) error {
 	return err
 }
 
+// WarnOfSkipped is called by a source of files after it has split some records.
+func (d *csvDecoder[T]) WarnOfSkipped(ctx context.Context) { d.core.WarnOfSkipped(ctx) }
+
 type csvEncoder[T any] struct {
 	FileEncoder
 	core  *csv.Encoder

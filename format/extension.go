@@ -26,3 +26,6 @@ func (f *csvFormat[T]) Dialect() string {
 
 // Extension returns that of lines of text.
 func (funcs[T]) Extension() string { return ".txt" }
+
+// EncodeFunc returns the function that writes the lines.
+func (f funcs[T]) EncodeFunc() any { return f.encode }

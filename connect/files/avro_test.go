@@ -222,3 +222,12 @@ func TestContainerIsNoText(t *testing.T) {
 		}
 	}
 }
+
+func TestBinaryFormatNamesAnArchive(t *testing.T) {
+	for kind, content := range map[string]string{"xz": "\xfd7zXZ\x00\x00\x04", "zip": "PK\x03\x04", "lz4": "\x04\x22\x4d\x18\x64"} {
+		_, err := copyAvro(t, func(dir string) stream.Source[avroOrder] { return files.Read(avro.Plain[avroOrder](avroSchema), dir) }, []byte(content))
+		if !strings.Contains(fmt.Sprint(err), kind+" is not supported: start afresh with it unpacked") {
+			t.Errorf("%s: the error is %v", kind, err)
+		}
+	}
+}

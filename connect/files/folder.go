@@ -9,6 +9,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -38,6 +39,8 @@ type folder struct {
 	missing  map[string]time.Time // by partition: since when
 	restTill time.Time
 	warned   string
+	awaited  map[string]*sighting // by path: the task's files that are not admitted yet
+	taken    []*sighting          // see hold
 }
 
 // A sighting is a file as it has been since some time.
@@ -45,9 +48,11 @@ type sighting struct {
 	fileStat
 	path    string
 	since   time.Time
-	mark    uint32 // 0 until it is needed
-	holds   string // the partition whose content it was found to have
-	claimed bool   // by a partition, in the running listing
+	mark    uint32   // 0 until it is needed
+	holds   string   // the partition whose content it was found to have
+	claimed bool     // by a partition, in the running listing
+	told    bool     // see heldOpen
+	file    *os.File // see hold
 }
 
 // A folderView is the files of a folder at one time, also those that are not to be read: a known file may have such a name.
@@ -129,6 +134,7 @@ func (f *folder) movedBelow(root string) (string, error) {
 func (f *folder) List(ctx context.Context, known connect.Known[droppedEnd]) (connect.Listing[droppedEnd], error) {
 	l := connect.Listing[droppedEnd]{AtOnce: f.atOnce}
 	began := time.Now()
+	f.taken = slices.DeleteFunc(f.taken, func(s *sighting) bool { return s.letGo(ctx) })
 	if began.Before(f.restTill) {
 		for name, at := range known.Positions {
 			l.Partitions = append(l.Partitions, connect.Partition[droppedEnd]{Name: name, End: at.File.Size})
@@ -164,7 +170,7 @@ func (f *folder) List(ctx context.Context, known connect.Known[droppedEnd]) (con
 		l.Partitions = append(l.Partitions, connect.Partition[droppedEnd]{Name: name, End: at.File.Size})
 	}
 	f.missing = missing
-	more, err := f.admit(v, known, &l, f.waiting-unread)
+	more, err := f.admit(ctx, v, known, &l, f.waiting-unread)
 	if !more && err == nil {
 		f.restTill = began.Add(time.Duration(len(v.byPath)) * restPerFile)
 	}
@@ -197,30 +203,43 @@ func (f *folder) claim(ctx context.Context, v *folderView, d delivery, known con
 }
 
 // admit adds up to so many new files to a listing, the oldest first. It reports whether others wait.
-func (f *folder) admit(v *folderView, known connect.Known[droppedEnd], l *connect.Listing[droppedEnd], room int) (more bool, err error) {
+func (f *folder) admit(ctx context.Context, v *folderView, known connect.Known[droppedEnd], l *connect.Listing[droppedEnd], room int) (more bool, err error) {
 	fresh := slices.DeleteFunc(slices.Collect(maps.Values(v.byPath)), func(s *sighting) bool {
 		return s.claimed || s.size == 0 || f.leavesOut(v, s)
 	})
 	slices.SortFunc(fresh, func(a, b *sighting) int {
 		return cmp.Or(cmp.Compare(a.modified, b.modified), cmp.Compare(a.path, b.path))
 	})
+	for _, s := range f.awaited {
+		if now := v.byPath[s.path]; (now == nil || now.size != s.size || now.modified != s.modified) && !slices.ContainsFunc(v.byInode[s.inode.number], func(o *sighting) bool { return o.born == s.born }) {
+			reading.TaskOf(ctx).Warn("a file was gone before its turn", fmt.Errorf("%s was removed or replaced, and is not read: if it was temporary, leave such names out with Exclude", s.path))
+		}
+	}
+	f.awaited = map[string]*sighting{}
 	var added fileList
 	for _, s := range fresh {
 		if s.claimed { // under another of its names
 			continue
 		}
-		if time.Since(s.since) < f.settle || len(added.files) >= room {
+		waits := time.Since(s.since) < f.settle || len(added.files) >= room
+		if waits && len(f.awaited) >= f.waiting {
 			more = true
 			continue
 		}
 		if s.mark == 0 {
-			if s.mark, _, err = s.sums(s.size, 0); err != nil {
+			if s.mark, _, err = s.sums(s.size, 0); err != nil && !waits {
 				return false, err
 			}
 		}
 		d, group := v.delivery(s), fmt.Sprintf("%x.%x.", s.size, s.mark)
 		if _, was := known.Positions[d.name]; s.mark == 0 || was { // one that was given up is forgotten first
 			more = true
+			continue
+		}
+		if mine := known.Mine(group); waits || mine && f.heldOpen(ctx, s) {
+			if more = true; mine {
+				f.awaited[s.path] = s
+			}
 			continue
 		}
 		for _, link := range v.candidates(d) {
@@ -248,6 +267,16 @@ func (f *folder) admit(v *folderView, known connect.Known[droppedEnd], l *connec
 	return more, nil
 }
 
+// heldOpen reports whether a writer is known to have a file open, and warns if that has held it up for long.
+func (f *folder) heldOpen(ctx context.Context, s *sighting) bool {
+	open, _ := beingWritten(s.path)
+	if open && !s.told && time.Since(s.since) > f.settle+f.forgetAfter {
+		s.told = true
+		reading.TaskOf(ctx).Warn("a file waits for its writer", fmt.Errorf("%s does not change, and a process has it open for writing: let that close it", s.path))
+	}
+	return open
+}
+
 // leavesOut reports whether a file or a directory above it is excluded or hidden, or is named like one that is being written.
 func (f *folder) leavesOut(v *folderView, s *sighting) bool {
 	rel, _ := filepath.Rel(v.root, s.path)
@@ -266,6 +295,35 @@ func (f tidiedFolder) Release(_ context.Context, positions map[string]droppedEnd
 	return nil
 }
 
+// Close implements io.Closer.
+func (f tidiedFolder) Close() error {
+	for _, s := range f.taken {
+		s.file.Close()
+	}
+	return nil
+}
+
+// hold opens a file that is to be taken away, unless it is known to have no writer, and returns its path.
+func (f *folder) hold(s *sighting) string {
+	if _, known := beingWritten(s.path); !known && s.file == nil && len(f.taken) < 256 && runtime.GOOS != "windows" { // which removes no open file
+		s.file, _ = openFile(s.path) // letGo takes nil
+		s.since, f.taken = time.Now(), append(f.taken, s)
+	}
+	return s.path
+}
+
+// letGo closes a held file after five minutes, since a deleted one keeps its space, or warns that it has grown.
+func (s *sighting) letGo(ctx context.Context) bool {
+	if info, err := s.file.Stat(); err == nil && info.Size() > s.size {
+		reading.TaskOf(ctx).Warn("a file has grown after it was taken away", fmt.Errorf("what follows byte %d of %s is not read, and its last record may have been cut: "+
+			"deliver the rest as a new file; raise Settle, or write under a temporary name", s.size, s.path))
+	} else if err == nil && time.Since(s.since) < 5*time.Minute {
+		return false
+	}
+	s.file.Close()
+	return true
+}
+
 // tidy takes the files of a partition away if it is released, and reports whether they are gone.
 func (f *folder) tidy(ctx context.Context, v *folderView, name string, homes []*sighting) (gone bool) {
 	released := f.released.Load()
@@ -274,9 +332,9 @@ func (f *folder) tidy(ctx context.Context, v *folderView, name string, homes []*
 	}
 	gone = true
 	for _, s := range homes {
-		if now, err := statFile(s.path); err != nil || now != s.fileStat || s.holds != name || f.leavesOut(v, s) {
+		if now, err := statFile(s.path); err != nil || now != s.fileStat || s.holds != name || f.leavesOut(v, s) || f.heldOpen(ctx, s) {
 			gone = false
-		} else if err := f.takeAway(v.root, s.path); err != nil {
+		} else if err := f.takeAway(v.root, f.hold(s)); err != nil {
 			if cause := cmp.Or(errors.Unwrap(err), err).Error(); cause != f.warned {
 				f.warned = cause
 				reading.TaskOf(ctx).Warn("the source cannot take away a file that it has read, will retry", err)

@@ -36,6 +36,7 @@ type output struct {
 	header   []byte   // what each staged part begins with
 	form     partForm // of new parts
 	spelling uint32   // a checksum of their format, as far as no header tells it
+	code     uint32   // see codeOf; 0 if the format is not the user's own
 	dir      string
 	names    fileNames
 	derive   func() error // makes the shell ready to format values
@@ -80,6 +81,7 @@ type stagedFile struct {
 	Skip int64  `json:"skip,omitempty"` // a header, in the segment of another task
 	partForm
 	Spelling uint32 `json:"spelling,omitempty"` // see output; 0: not known
+	Code     uint32 `json:"code,omitempty"`
 	// Of a closed part that goes into folders: that of this file, and the size of the list of the others.
 	Folder string `json:"folder,omitempty"`
 	List   int64  `json:"list,omitempty"`
@@ -359,12 +361,15 @@ func (o *output) Abort(context.Context) error {
 	if err := o.own(); err != nil {
 		return err
 	}
-	if o.stale(o.state.Segments) {
+	if o.outdated(o.state.Segments) {
 		o.earlier, o.state.Segments = o.state.Segments, nil
 		o.state.Part++
 	}
 	if err := o.sweep(entries, o.Task().Alias.Index); err != nil || !o.fresh() {
 		return err
+	}
+	if o.Task().Alias.Index == 0 {
+		o.noticeStrays()
 	}
 	// No refusal: a new job whose first incarnation has failed finds the same.
 	if last, _ := o.rival(); last.Number > 0 && o.names.incarnation > 1 {
@@ -376,7 +381,11 @@ func (o *output) Abort(context.Context) error {
 
 // list returns the files whose names begin as the sink's do, by their paths from its directory. Only a
 // sink with folders looks below that: another one may write beside a large tree.
-func (o *output) list() (names []string, err error) {
+func (o *output) list() ([]string, error) {
+	return o.listBelow(func(string) bool { return o.form.Spool })
+}
+
+func (o *output) listBelow(enters func(folder string) bool) (names []string, err error) {
 	prefix := filepath.Base(o.path) + "."
 	var read func(folder string) error
 	read = func(folder string) error {
@@ -388,7 +397,7 @@ func (o *output) list() (names []string, err error) {
 			if _, own := cutHiddenPrefix(e.Name(), prefix); own {
 				names = append(names, filepath.Join(folder, e.Name()))
 			}
-			if err == nil && o.form.Spool && e.IsDir() && !hiddenName(e.Name()) {
+			if err == nil && e.IsDir() && !hiddenName(e.Name()) && enters(e.Name()) {
 				err = read(filepath.Join(folder, e.Name()))
 			}
 		}

@@ -255,6 +255,9 @@ func (r *fileReader) Read(ctx context.Context, into *connect.Batch[source.InPlac
 		}
 	}
 	_, err := r.scan(ctx, into, r.evidence)
+	if s, ok := r.splitter.(interface{ WarnOfSkipped(context.Context) }); ok {
+		s.WarnOfSkipped(ctx)
+	}
 	return r.blame(err)
 }
 

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -122,6 +123,29 @@ func (o *output) checkOutput() ([]string, error) {
 		return nil, o.Older(facts)
 	}
 	return nil, fmt.Errorf("%w. Without a savepoint, take away the task's parts from that one on, and run %s", o.Older(facts), removal)
+}
+
+// ofPart is what follows the sink's name in that of a part of any run: operator and index, number, extension.
+var ofPart = regexp.MustCompile(`^(?:\.[\w-]+\.(\d{1,7}))?\.\d{8,}(?:\.[\w-]+)*$`)
+
+// noticeStrays warns a fresh run of parts that none of its tasks would refuse. It spares a tree that no sink seems to have made.
+func (o *output) noticeStrays() {
+	receipt, _, _ := o.receipt()
+	entries, _ := o.listBelow(func(folder string) bool { // what the sink needs to list, it has listed
+		return o.form.Spool || strings.HasPrefix(receipt, ".") || strings.Contains(folder, "=") || folder[0]-'0' < 10
+	})
+	for _, name := range entries {
+		m := ofPart.FindStringSubmatch(strings.TrimPrefix(filepath.Base(name), filepath.Base(o.path)))
+		if m == nil || isStaged(name) {
+			continue
+		}
+		index, _ := strconv.Atoi(m[1])
+		if _, own := o.namesFor(seriesOf(index, o.Tasks())).parseFinal(name); !own || index >= o.Tasks() || !o.form.Spool && name != filepath.Base(name) {
+			o.Notice(fmt.Sprintf("the file sink starts afresh beside %s, which is named like a part of a run with another extension, other folders or other tasks: "+
+				"a reader may get the lines of both runs; take the earlier parts away, or choose another path", filepath.Join(o.dir, name)))
+			return
+		}
+	}
 }
 
 // cell returns the notes of a cell.

@@ -1,8 +1,14 @@
 package files
 
 import (
+	"fmt"
+	"reflect"
+	"runtime"
 	"slices"
+	"strings"
 	"time"
+
+	"github.com/askback/askback/internal/base/build"
 )
 
 // rolls reports whether the snapshot that is being taken ends the open part.
@@ -33,7 +39,7 @@ func (o *output) timeLeft() time.Duration {
 // remind asks for the snapshot that ends the open part, since none is taken while no values come.
 func (o *output) remind() {
 	switch segments := o.segments(); {
-	case o.stale(segments):
+	case o.outdated(segments):
 		o.Remind(0)
 	case len(segments) > 0 && o.every > 0:
 		o.Remind(o.timeLeft())
@@ -48,3 +54,26 @@ func (o *output) stale(segments []stagedFile) bool {
 
 // foreign reports whether a segment is known to be of another format.
 func (o *output) foreign(seg stagedFile) bool { return seg.Spelling != 0 && seg.Spelling != o.spelling }
+
+// outdated reports whether an open part is stale, or may be. Ending it does no harm.
+func (o *output) outdated(segments []stagedFile) bool {
+	return o.stale(segments) || !o.single && slices.ContainsFunc(segments, o.doubtful)
+}
+
+// doubtful reports whether other code has formatted a segment, or a release that noted no format.
+func (o *output) doubtful(seg stagedFile) bool {
+	return seg.Code != o.code || seg.Spelling == 0 && len(o.header) == 0
+}
+
+// codeOf returns a checksum of a user's function or format, which differs in each other executable; 0 for a format of ours.
+func codeOf(f any) uint32 {
+	name := fmt.Sprintf("%T", f)
+	if of, ok := f.(interface{ EncodeFunc() any }); ok {
+		return codeOf(of.EncodeFunc())
+	} else if v := reflect.ValueOf(f); v.Kind() == reflect.Func {
+		name = runtime.FuncForPC(v.Pointer()).Name()
+	} else if v = reflect.Indirect(v); v.IsValid() && strings.HasPrefix(v.Type().PkgPath(), "github.com/askback/askback/format") {
+		return 0
+	}
+	return sumOf([]byte(build.Program() + name))
+}

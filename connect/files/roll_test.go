@@ -266,3 +266,33 @@ func TestFormatChangesBetweenPlans(t *testing.T) {
 		}
 	}
 }
+
+func TestFunctionChangesBetweenPlans(t *testing.T) {
+	lines := []func([]byte, moved) []byte{
+		func(dst []byte, _ moved) []byte { return append(dst, "old"...) },
+		func(dst []byte, _ moved) []byte { return append(dst, "new"...) },
+	}
+	for _, by := range []string{"savepoint", "drain"} {
+		for _, tasks := range []int{1, 2} {
+			dir, log, from := t.TempDir(), t.TempDir(), ""
+			for i, f := range lines {
+				p := plan{sink: files.Sink[moved](filepath.Join(dir, "out"), files.Format(f), files.Roll(1<<20)), tasks: []int{2, tasks}[i], limit: 100 * (i + 1), from: from, last: i == 1}
+				if by == "drain" {
+					must.Do(t, p.resume(t, log, p.limit))
+				} else {
+					from = must.Get(p.run(t))
+				}
+			}
+			all := ""
+			for _, path := range must.Get(filepath.Glob(filepath.Join(dir, "out*[0-9]"))) {
+				text := string(must.Get(os.ReadFile(path)))
+				if all += text; strings.Contains(text, "old") && strings.Contains(text, "new") {
+					t.Errorf("%s, %d tasks: %s has both kinds", by, tasks, path)
+				}
+			}
+			if old, next := strings.Count(all, "old"), strings.Count(all, "new"); old != 100 || next != 100 {
+				t.Errorf("%s, %d tasks: %d old lines and %d new ones, want 100 of each", by, tasks, old, next)
+			}
+		}
+	}
+}

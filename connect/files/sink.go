@@ -147,6 +147,7 @@ func lineWriter[V any](path string, o options, derive func(*options) (formatter[
 		}
 		switch t := reflect.TypeFor[V](); {
 		case o.format != nil:
+			out.code = codeOf(o.format)
 			return w.layOut(".txt", nil)
 		case o.json:
 			return w.layOut(".jsonl", nil)

@@ -14,6 +14,8 @@ import (
 func (o *output) create() (err error) {
 	if slices.ContainsFunc(o.state.Segments, o.foreign) { // a part would have been ended
 		o.Notice("the file of files.Single was begun in another format or with other fields, and gets lines of both: to avoid that, start the topology afresh")
+	} else if slices.ContainsFunc(o.state.Segments, o.doubtful) {
+		o.Notice("the file of files.Single was begun by another program: if that wrote its lines differently, the file gets both kinds; to avoid that, start the topology afresh")
 	}
 	o.file, o.staged, err = o.stage(o.state.Part, o.form)
 	return err
@@ -26,7 +28,7 @@ func (o *output) stage(part int, f partForm) (file *os.File, staged stagedFile, 
 		file, err = os.OpenFile(filepath.Join(o.dir, name), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o666)
 		return err
 	})
-	return file, stagedFile{Name: name, Part: part, partForm: f, Spelling: o.spelling}, err
+	return file, stagedFile{Name: name, Part: part, partForm: f, Spelling: o.spelling, Code: o.code}, err
 }
 
 // flush writes what is buffered. When it fails, half a write perhaps, the next flush writes the same place again.

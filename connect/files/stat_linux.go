@@ -28,6 +28,19 @@ func statFile(path string) (fileStat, error) {
 	return st, nil
 }
 
+// beingWritten reports whether a process has a file open for writing, if that is known: a lease for reading is then denied.
+// Only the owner of the file may ask, and a file system on the network denies leases for other reasons too.
+func beingWritten(path string) (is, known bool) {
+	file, err := openFile(path)
+	defer file.Close()
+	if err != nil || !sendsEvents(path) {
+		return false, false
+	}
+	_, err = unix.FcntlInt(file.Fd(), unix.F_SETLEASE, unix.F_RDLCK)
+	_, _ = unix.FcntlInt(file.Fd(), unix.F_SETLEASE, unix.F_UNLCK) // a child that is being started may share the descriptor
+	return err == unix.EAGAIN, err == nil || err == unix.EAGAIN
+}
+
 // writable returns why this process may not make files in a directory. It changes nothing.
 func writable(dir string) error {
 	// Faccessat would guess from the mode where the kernel cannot be asked, and might refuse what works.

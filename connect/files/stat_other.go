@@ -7,3 +7,5 @@ func statFile(path string) (fileStat, error) { return statPortably(path) }
 func writable(string) error { return nil }
 
 func sendsEvents(string) bool { return false }
+
+func beingWritten(string) (is, known bool) { return false, false }

@@ -38,6 +38,7 @@ func Write[T any](f format.Format[T], path string, opts ...Option) stream.Sink[T
 			if err := r.derive(out, f, encoder); err != nil {
 				return err
 			}
+			out.code = codeOf(f)
 			var extension string
 			for _, x := range []any{f, encoder} {
 				if e, ok := x.(interface{ Extension() string }); ok {

@@ -37,6 +37,7 @@ type Decoder struct {
 	clock  clock
 	found  outcome // in the row
 	short  bool    // the row lacks cells
+	nulls  bool    // Split has skipped a row that may be one of NULLs
 	told   Doubt   // no result depends on it
 
 	splitsLong bool

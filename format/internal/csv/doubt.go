@@ -3,6 +3,7 @@ package csv
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -20,6 +21,7 @@ const (
 	AboutEscapes
 	AboutComments
 	aboutDates
+	aboutSpaces
 )
 
 // warn tells of the doubts about the row that was just read, and of each once.
@@ -28,6 +30,7 @@ func (d *Decoder) warn(ctx context.Context, record []byte) {
 		d.told |= about
 		source.WarnOnce(ctx, what, fmt.Errorf("%s: %s", d.column(i), remedy))
 	}
+	d.WarnOfSkipped(ctx)
 	if (d.Settled|d.told)&AboutComments == 0 && (begins(record, "# ") || begins(record, "#") && strings.HasPrefix(d.HeaderPrefix, "#")) {
 		tell(0, AboutComments, "a CSV line that may be a comment is read as a record", `give format.Comment("#"), or format.Comment("") if it is a record`)
 	}
@@ -40,6 +43,10 @@ func (d *Decoder) warn(ctx context.Context, record []byte) {
 		case f.kind == kindTime && open&aboutDates != 0 && d.clock.filled != "":
 			tell(i, aboutDates, "a CSV date is incomplete", fmt.Sprintf("format.TimeLayout(%q) has no %s, so that is taken from "+
 				"0000-01-01: if that is not meant, read the column into a string", d.Layout, d.clock.filled))
+		case c.padded && open&aboutSpaces != 0 && open&AboutQuotes != 0 && !f.kind.typed() && !c.null && d.pads():
+			if d.told |= aboutSpaces; !bytes.Contains(d.line, []byte(string(d.sep)+" ")) { // else the header shows that they are layout
+				tell(i, aboutSpaces, "a CSV cell without quotes loses its outer spaces", "quote it if they belong to the text, or give format.Quotes(true)")
+			}
 		case f.kind.typed() || len(c.text) < 2 || c.null:
 		case open&AboutNull != 0 && !c.quoted && (string(c.text) == `\N` || string(c.text) == "NULL"):
 			tell(i, AboutNull, "a CSV cell that may mean NULL is read as text",
@@ -52,6 +59,15 @@ func (d *Decoder) warn(ctx context.Context, record []byte) {
 				"give format.BackslashEscapes(true) for an export of MySQL or PostgreSQL, or format.BackslashEscapes(false)")
 		}
 	}
+}
+
+// WarnOfSkipped tells of what Split, which has no task, has passed over.
+func (d *Decoder) WarnOfSkipped(ctx context.Context) {
+	if d.nulls && d.Settled&AboutQuotes == 0 {
+		source.WarnOnce(ctx, "a CSV row of only empty cells is skipped",
+			errors.New("if it is a row of NULLs, export it with a word for NULL and give format.Null; else give format.Quotes(true)"))
+	}
+	d.nulls = false
 }
 
 // mayEscape reports whether the first backslash of a cell is one that a database would write.

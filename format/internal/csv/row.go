@@ -21,6 +21,7 @@ type cell struct {
 	breaks  bool // it has line breaks
 	escaped bool // it has backslash escapes
 	unknown bool // value has met an escape that there is not
+	padded  bool // it has no quotes, and has lost spaces
 	null    bool // it is the word for NULL, or missing
 }
 
@@ -85,6 +86,7 @@ func (r *row) scan(text []byte, s *dialect, width int, atEnd bool) outcome {
 func (r *row) scanCells(text []byte, s *dialect, width int, atEnd bool) outcome {
 	r.cells = r.cells[:0]
 	for i, sep := 0, 0; ; i += sep {
+		start := i
 		if s.sep == ' ' {
 			i = len(text) - len(bytes.TrimLeft(text[i:], " \t"))
 		} else if s.pads() {
@@ -107,6 +109,7 @@ func (r *row) scanCells(text []byte, s *dialect, width int, atEnd bool) outcome 
 			}
 		} else {
 			i = s.scanPlain(&c, text, i)
+			c.padded = i-start != len(c.text)
 		}
 		// One cell too many shows that there are too many; a row of separators takes no more
 		// memory.
