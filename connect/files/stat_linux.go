@@ -32,13 +32,14 @@ func statFile(path string) (fileStat, error) {
 // Only the owner of the file may ask, and a file system on the network denies leases for other reasons too.
 func beingWritten(path string) (is, known bool) {
 	file, err := openFile(path)
-	defer file.Close()
-	if err != nil || !sendsEvents(path) {
+	if err != nil {
 		return false, false
 	}
+	defer file.Close()
 	_, err = unix.FcntlInt(file.Fd(), unix.F_SETLEASE, unix.F_RDLCK)
 	_, _ = unix.FcntlInt(file.Fd(), unix.F_SETLEASE, unix.F_UNLCK) // a child that is being started may share the descriptor
-	return err == unix.EAGAIN, err == nil || err == unix.EAGAIN
+	known = (err == nil || err == unix.EAGAIN) && sendsEvents(path)
+	return known && err != nil, known
 }
 
 // writable returns why this process may not make files in a directory. It changes nothing.
