@@ -28,6 +28,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/cluster/daemon"
 	"github.com/askback/askback/internal/cluster/view"
+	"github.com/askback/askback/internal/recovery/recoverytest"
 	"github.com/askback/askback/internal/testkit/natstest"
 	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/spout"
@@ -179,7 +180,8 @@ func TestDev(t *testing.T) {
 			}
 		}
 	}
-	if recovery == nil || recovery.Incarnation != 2 || recovery.Missed != recovery.Replayed {
+	if recovery == nil || recovery.Incarnation != 2 ||
+		!recoverytest.ExactReplay(recovery.Missed, recovery.Replayed, recovery.Duplicates, recovery.ReplaySeconds >= 1) {
 		t.Errorf("explained as %+v", recovery)
 	}
 	t.Run("replay", func(t *testing.T) { replayed(t, u) })

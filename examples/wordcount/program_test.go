@@ -135,7 +135,8 @@ func (p *program) result(status int) (o wordcheck.Outcome, story string) {
 func (p *program) exactly(kills int, out string, want string) (wordcheck.Outcome, string) {
 	p.t.Helper()
 	o, story := p.result(0)
-	if o.Lost == nil || *o.Lost != 0 || *o.Duplicated != 0 || o.Kills < kills || o.Recoveries < kills || o.Missed != o.Replayed {
+	askedAgain := o.RecoveryMax >= 1000 && o.Replayed > o.Missed // as a task does after a second without an answer
+	if o.Lost == nil || *o.Lost != 0 || *o.Duplicated != 0 || o.Kills < kills || o.Recoveries < kills || o.Missed != o.Replayed && !askedAgain {
 		p.t.Errorf("%s%s", story, p.out.String())
 	}
 	got, err := os.ReadFile(out)

@@ -45,7 +45,7 @@ func TestLostElsewhere(t *testing.T) {
 	has(t, sink, 1000)
 	next.until("both report it", func() bool { next.mu.Lock(); defer next.mu.Unlock(); return len(next.recoveries) == 2 })
 	for _, r := range next.recoveries {
-		if !errors.Is(r.Cause, dead) || r.Incarnation != 2 || r.Detect != 2*time.Second || r.Start < time.Second || r.Missed != r.Replayed || !r.Uncounted {
+		if !errors.Is(r.Cause, dead) || r.Incarnation != 2 || r.Detect != 2*time.Second || r.Start < time.Second || !exact(r) || !r.Uncounted {
 			t.Errorf("%+v", r)
 		}
 		if sum := r.Detect + r.Start + r.Load + r.Replay; r.Load <= 0 || r.Replay <= 0 || (r.Took-sum).Abs() > time.Millisecond {

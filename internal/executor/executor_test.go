@@ -22,6 +22,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint/memlog"
 	"github.com/askback/askback/internal/executor"
 	"github.com/askback/askback/internal/recovery/backtrack"
+	"github.com/askback/askback/internal/recovery/recoverytest"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/internal/testkit/suite"
@@ -182,6 +183,11 @@ func has(t *testing.T, sink *bolt.Collector, n int64, but ...int64) {
 	}
 }
 
+// exact reports whether a task was resent what it had missed.
+func exact(r executor.Recovery) bool {
+	return recoverytest.ExactReplay(r.Missed, r.Replayed, r.Duplicates, r.Replay >= 250*time.Millisecond)
+}
+
 func TestPanicOnce(t *testing.T) {
 	var once atomic.Bool
 	b, _, sink := chain(5000, bolt.Func(func(ctx context.Context, t tuple.Tuple, out bolt.Emitter) error {
@@ -197,7 +203,7 @@ func TestPanicOnce(t *testing.T) {
 	if len(h.failures) != 1 || !errors.As(h.failures[0], &p) || p.Value != "once" || p.Alias.String() != "middle.0" || !bytes.Contains(p.Stack, []byte("executor_test.go")) {
 		t.Errorf("failures: %v", h.failures)
 	}
-	if len(h.recoveries) != 1 || h.recoveries[0].Alias.String() != "middle.0" || h.recoveries[0].Missed != h.recoveries[0].Replayed {
+	if len(h.recoveries) != 1 || h.recoveries[0].Alias.String() != "middle.0" || !exact(h.recoveries[0]) {
 		t.Errorf("recoveries: %+v", h.recoveries)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -22,6 +23,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/faults"
 	"github.com/askback/askback/internal/executor/inject"
+	"github.com/askback/askback/internal/recovery/recoverytest"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/natstest"
@@ -78,7 +80,9 @@ func TestRunKills(t *testing.T) {
 			}
 			hasSquares(t, sink, 20_000)
 			total := r.Totals()
-			if r.Kills != 6 || len(r.Recoveries) < 6 || total.Missed != total.Replayed || r.Resumed || r.Strategy != strategy.Backtrack || len(r.Tasks) != 4 {
+			slow := slices.ContainsFunc(r.Recoveries, func(rec askback.Recovery) bool { return rec.Took >= time.Second })
+			exact := recoverytest.ExactReplay(total.Missed, total.Replayed, total.Duplicates, slow)
+			if r.Kills != 6 || len(r.Recoveries) < 6 || !exact || r.Resumed || r.Strategy != strategy.Backtrack || len(r.Tasks) != 4 {
 				t.Errorf("seed %d: %+v", seed, r)
 			}
 		})

@@ -35,13 +35,15 @@ func (m *machine) askForHoles(in *input) {
 }
 
 // ask sends an ASK, and sets the time at which tuples still missing are asked for again.
+// The delay counts from the next tick. Now is that of the last one, and a task that was busy or had
+// no processor since would find the delay over at once, and have all tuples resent twice.
 func (m *machine) ask(in *input, what msgid.Ranges) {
 	if len(what) > channel.MaxRanges {
 		what = what[:channel.MaxRanges] // the rest when these are filled, or at the next repetition
 	}
 	in.askDelay = max(in.askDelay, m.RetryEvery)
-	in.askAt = m.Now + in.askDelay
-	m.dueAt(in.askAt)
+	in.askAt, in.askWait = m.Now+in.askDelay, in.askDelay
+	m.dueAt(m.Now + 1)
 	in.askDelay = recovery.Backoff(in.askDelay, 0, m.RetryMax)
 	m.Account.Counters.Asks++
 	m.signalSource(in, channel.Signal{Kind: channel.Ask, Seq: in.Stable, Ranges: what})

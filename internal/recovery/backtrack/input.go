@@ -14,6 +14,7 @@ type input struct {
 	asked      msgid.Ranges // holes asked for and not yet filled
 	askAt      recovery.Tick
 	askDelay   recovery.Tick
+	askWait    recovery.Tick // the delay of an ASK that no tick has followed yet; see ask
 	helloDelay recovery.Tick
 	knownTo    msgid.Incarnation // of the source, which has answered a hello; see unknown
 
@@ -143,6 +144,9 @@ func (m *machine) inputWake(in *input) (at recovery.Tick) {
 
 // tickInput repeats a hello without answer, and an ASK without effect, with growing delay (T2).
 func (m *machine) tickInput(in *input) {
+	if in.askWait != 0 {
+		in.askAt, in.askWait = m.Now-1+in.askWait, 0 // the ASK went in the millisecond before
+	}
 	if (!in.Answered || m.unknown(in)) && m.Now >= in.HelloAt {
 		m.hello(in)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/view"
+	"github.com/askback/askback/internal/recovery/recoverytest"
 	"github.com/askback/askback/internal/testkit/nightly"
 	"github.com/askback/askback/msgid"
 )
@@ -239,7 +240,8 @@ func (r *run) settle() {
 			continue
 		}
 		recoveries++
-		if rec := e.Recovery; rec.Missed != rec.Replayed && (!r.delayed || rec.Replayed > rec.Missed) {
+		rec := e.Recovery
+		if !recoverytest.ExactReplay(rec.Missed, rec.Replayed, rec.Duplicates, rec.ReplaySeconds >= 1) && (!r.delayed || rec.Replayed > rec.Missed) {
 			f.t.Errorf("%v (incarnation %d): missed %d, replayed %d", rec.Task, rec.Incarnation, rec.Missed, rec.Replayed)
 		}
 		r.seen[e.Recovery.Task] = max(r.seen[e.Recovery.Task], e.Recovery.Incarnation)
