@@ -104,6 +104,8 @@ type Config struct {
 
 	// Skips returns the names of the tuples that the user gives up; see skip.go. Default: none.
 	Skips func() []string
+	// Inactive reports whether a gate keeps the calls from the spout at present. Default: never.
+	Inactive func() bool
 
 	Lost Lost  // the tuples given up by earlier incarnations of a task that keeps no log
 	Seed *Seed // the state that the task begins with, unless its history has a snapshot; nil: none

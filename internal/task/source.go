@@ -29,6 +29,7 @@ type source struct {
 	unhurried bool          // it need not hurry any more
 	outage    error         // that its last call has returned
 	idleness  idleness
+	owing     owing
 	cursor    tuple.Cursor // see takeAnswers
 
 	spared, sealAt int // polls of a quiescent spout; see spare
@@ -130,7 +131,7 @@ func (d *source) poll() bool {
 			d.failCall("next", err)
 			return false
 		}
-		if d.quiet = d.now; d.called() || d.err != nil || d.yielding.Load() {
+		if d.quiet, d.owing.at = d.now, 0; d.called() || d.err != nil || d.yielding.Load() {
 			d.yielding.Store(false)
 			break
 		}
@@ -201,10 +202,7 @@ func (d *source) pollPause() recovery.Tick {
 	if d.cfg.Wake == nil || len(d.cfg.Task.In) > 0 {
 		return 1
 	}
-	emitted := uint64(0)
-	for i := range d.outputs.channels {
-		emitted += uint64(d.outputs.channels[i].builder.Next())
-	}
+	emitted := d.sent()
 	if emitted-d.items >= briskItems {
 		d.briskUntil = d.now + 2
 	}
@@ -212,6 +210,14 @@ func (d *source) pollPause() recovery.Tick {
 		d.items, d.quiet = emitted, d.now
 	}
 	return min(1+(d.now-d.quiet)/quietShare, longestPoll)
+}
+
+// sent returns a count that grows with each item that the task emits.
+func (d *source) sent() (items uint64) {
+	for i := range d.outputs.channels {
+		items += uint64(d.outputs.channels[i].builder.Next())
+	}
+	return items
 }
 
 // The methods of reading.Task follow.

@@ -94,6 +94,7 @@ func (w *worker) options(alias msgid.Alias) executor.Options {
 			Local:  func(other msgid.Alias) bool { return (*w.local.Load())[other] },
 			Orders: w.orders.Load, Rules: w.rulesOf(w.core.Assignment()),
 			Skips:    func() []string { return *w.skips.Load() },
+			Inactive: func() bool { return w.inactive(alias) },
 			StateDir: filepath.Join(w.stateRoot(), alias.String()),
 			OnUnsaved: func(f unsaved.Finding) {
 				w.log.Warn("unsaved state?", zap.Stringer("task", alias), zap.Stringer("field", f))
@@ -128,6 +129,9 @@ func (w *worker) options(alias msgid.Alias) executor.Options {
 	}
 	return o
 }
+
+// inactive reports whether the spout of a task is not to be called.
+func (w *worker) inactive(alias msgid.Alias) bool { return !w.active.Load() && !w.repeats(alias) }
 
 // repeats reports whether the spout of an inactive topology must emit again what its targets have, or miss: no drain ends without that.
 func (w *worker) repeats(alias msgid.Alias) bool {

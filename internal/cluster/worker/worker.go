@@ -156,7 +156,7 @@ func newWorker(b *topology.Builder, l *cluster.Launch) (*worker, error) {
 	}
 	for _, o := range plan.Operators {
 		if o.Spout != nil {
-			o.Spout = spout.Gate(o.Spout, func(_ spout.Spout, task int) bool { return !w.active.Load() && !w.repeats(o.Tasks[task].Alias) })
+			o.Spout = spout.Gate(o.Spout, func(_ spout.Spout, task int) bool { return w.inactive(o.Tasks[task].Alias) })
 		}
 	}
 	if l.Assignment.Start != nil {

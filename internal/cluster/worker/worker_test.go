@@ -2,6 +2,7 @@ package worker_test
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"syscall"
@@ -11,8 +12,10 @@ import (
 	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
+	"github.com/askback/askback/internal/recovery/recoverytest"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/testkit/suite"
+	"github.com/askback/askback/msgid"
 )
 
 // Two workers share a topology, over TCP.
@@ -57,7 +60,7 @@ func TestWorkerKilled(t *testing.T) {
 	s.until("all three report it", func() bool { return len(s.happened(cluster.TaskRecovered)) == 3 })
 	for _, e := range s.happened(cluster.TaskRecovered) {
 		r := e.Recovery
-		if r == nil || e.Slot == nil || *e.Slot != l.Slot || r.Cause != "signal: killed" || r.Incarnation != 2 || r.Missed != r.Replayed {
+		if r == nil || e.Slot == nil || *e.Slot != l.Slot || r.Cause != "signal: killed" || r.Incarnation != 2 || !exact(r) {
 			t.Errorf("%+v: %+v", e, r)
 			continue
 		}
@@ -104,7 +107,7 @@ func TestFenced(t *testing.T) {
 	s.until("it reports that it was fenced", func() bool { return len(s.happened(cluster.WorkerFenced)) == 1 })
 	s.done(1)
 	for _, e := range s.happened(cluster.TaskRecovered) {
-		if e.Recovery.Missed != e.Recovery.Replayed || e.Recovery.Detect < 900 {
+		if !exact(e.Recovery) || e.Recovery.Detect < 900 {
 			t.Errorf("%+v", e.Recovery)
 		}
 	}
@@ -268,7 +271,48 @@ func TestCrash(t *testing.T) {
 	}
 	s.done(0)
 	s.until("it reports it", func() bool { return len(s.happened(cluster.TaskRecovered)) == 1 })
-	if e := s.happened(cluster.TaskRecovered)[0]; e.Task != "count.1" || e.Recovery.Detect != 0 || e.Recovery.Missed != e.Recovery.Replayed {
+	if e := s.happened(cluster.TaskRecovered)[0]; e.Task != "count.1" || e.Recovery.Detect != 0 || !exact(e.Recovery) {
 		t.Errorf("%+v %+v", e, e.Recovery)
 	}
+}
+
+// exact reports whether a task was resent what it had missed. An ASK is repeated after 250 ms here.
+func exact(r *cluster.Recovery) bool {
+	return recoverytest.ExactReplay(r.Missed, r.Replayed, r.Duplicates, r.Replay >= 250)
+}
+
+// A restored source of an inactive or failed topology is not called, so its input is not in doubt.
+func TestInactiveSourceIsNotBlamed(t *testing.T) {
+	s := newSite(t)
+	s.spec.Settings.SnapshotEvery = time.Hour.Milliseconds() // it owes all that it has emitted
+	l := s.launch(0, "lines", "split", "count", "out")
+	s.start(l)
+	task := func(name msgid.Alias) (found status.Task) {
+		for _, its := range s.heartbeat(0).Tasks {
+			if its.Alias == name {
+				found = its
+			}
+		}
+		return found
+	}
+	lines := alias("lines", 0)
+	s.until("split has lines", func() bool { return task(alias("split", 0)).Counters.Consumed > 0 })
+	order := s.order(2, "lines", "split", "count", "out")
+	order.Active = false
+	s.send(0, order)
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
+	defer cancel()
+	_, err := natscluster.Request[struct{}](ctx, s.nc, s.subjects.Worker(l.Slot, cluster.VerbCrash), cluster.TaskRequest{Task: lines, Nonce: "once"})
+	check(t, err)
+	s.until("it is restored", func() bool { return task(lines).Incarnation == 2 })
+	since := time.Now()
+	s.until("it has waited longer than a source may have nothing", func() bool {
+		if its := task(lines); its.Problem != nil && strings.Contains(fmt.Sprintf("%+v", *its.Problem), "nothing to read") {
+			t.Fatalf("%+v", *its.Problem)
+		}
+		return time.Since(since) > 4500*time.Millisecond
+	})
+	order.Revision, order.Active = 3, true
+	s.send(0, order)
+	s.done(0)
 }
