@@ -72,7 +72,7 @@ type HostHeartbeat struct {
 	Handovers bool `json:"handovers,omitempty"`
 	// Standbys is set likewise by one whose workers can keep standbys.
 	Standbys bool `json:"standbys,omitempty"`
-	// Parks is set likewise by one that passes Record.Parked and Start.Flush on.
+	// Parks is set likewise by one that passes Record.Parked, Record.Skips and Start.Flush on.
 	Parks bool `json:"parks,omitempty"`
 }
 

@@ -54,9 +54,17 @@ func (c *Core) unparkable(t *topology) string {
 // is none. Each reads all records.
 func (c *Core) hostWithoutParking() string {
 	for _, name := range slices.Sorted(maps.Keys(c.hosts)) {
-		if h := c.hosts[name]; c.up(h) && h.heartbeat != nil && h.owns(h.heartbeat) && !h.heartbeat.Parks {
-			return "supervisor " + name + " has yet to be started with this release"
+		if h := c.hosts[name]; c.up(h) && h.withoutParking() != "" {
+			return h.withoutParking()
 		}
+	}
+	return ""
+}
+
+// withoutParking names the supervisor if it is known to be of release 0.2 or earlier.
+func (h *host) withoutParking() string {
+	if h.heartbeat != nil && h.owns(h.heartbeat) && !h.heartbeat.Parks {
+		return "supervisor " + h.Name + " has yet to be started with this release"
 	}
 	return ""
 }
