@@ -24,9 +24,16 @@ type Cache struct {
 	dir string
 	nc  *nats.Conn
 	p   natscluster.Subjects
+	sum func(path string) (sha string, size int64, err error)
 
 	mu    sync.Mutex
-	under map[string]chan struct{} // running downloads; a channel is closed when its download has ended
+	under map[string]*fetch // that are running
+}
+
+// A fetch is the check of an artefact's file, and its download if need be.
+type fetch struct {
+	done chan struct{}
+	ok   bool // valid once done is closed
 }
 
 // partial begins the names of files that are being written.
@@ -49,50 +56,54 @@ func NewCache(dir string, nc *nats.Conn, p natscluster.Subjects) (*Cache, error)
 			}
 		}
 	}
-	return &Cache{dir: dir, nc: nc, p: p, under: map[string]chan struct{}{}}, nil
+	return &Cache{dir: dir, nc: nc, p: p, sum: Sum, under: map[string]*fetch{}}, nil
 }
 
 // Fetch returns the path of the executable, which it downloads if it is not there. Its digest has just been checked.
-// Concurrent calls for one artefact wait for one download.
+// Concurrent calls for one artefact wait for one download, and share a check that has begun after
+// them. With a check for each, the last of many workers would wait for all others, and for later ones.
 func (c *Cache) Fetch(ctx context.Context, a cluster.Artefact) (string, error) {
 	if err := check(a); err != nil {
 		return "", err
 	}
-	for {
+	path := filepath.Join(c.dir, a.SHA256)
+	for waited := false; ; waited = true {
 		c.mu.Lock()
 		other := c.under[a.SHA256]
 		if other == nil {
 			break
 		}
 		c.mu.Unlock()
-		if !routine.Await(ctx, other) {
+		if !routine.Await(ctx, other.done) {
 			return "", fmt.Errorf("fetch %s: %w", short(a.SHA256), ctx.Err())
 		}
+		if waited && other.ok {
+			return path, nil
+		}
 	}
-	done := make(chan struct{})
-	c.under[a.SHA256] = done
+	f := &fetch{done: make(chan struct{})}
+	c.under[a.SHA256] = f
 	c.mu.Unlock()
 	defer func() {
 		c.mu.Lock()
 		delete(c.under, a.SHA256)
 		c.mu.Unlock()
-		close(done)
+		close(f.done)
 	}()
 
-	path := filepath.Join(c.dir, a.SHA256)
-	if c.intact(path, a) {
-		return path, nil
+	if !c.intact(path, a) {
+		if err := c.download(ctx, path, a); err != nil {
+			return "", err
+		}
 	}
-	if err := c.download(ctx, path, a); err != nil {
-		return "", err
-	}
+	f.ok = true
 	return path, nil
 }
 
 // intact reports whether the file is there and has its digest. A file with another digest is removed.
 func (c *Cache) intact(path string, a cluster.Artefact) bool {
 	if info, err := os.Lstat(path); err == nil && info.Mode().IsRegular() && info.Size() == a.Size && info.Mode().Perm() == executable {
-		if sha, _, err := Sum(path); err == nil && sha == a.SHA256 {
+		if sha, _, err := c.sum(path); err == nil && sha == a.SHA256 {
 			return true
 		}
 	}

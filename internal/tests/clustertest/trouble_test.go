@@ -40,8 +40,10 @@ func TestTrouble(t *testing.T) {
 				must.Do(t, errors.Join(os.Mkdir(p.home, 0o700), os.Chmod(p.home, 0o777)))
 				defer func() {
 					if t.Failed() {
-						out, _ := p.askback("operate", "explain", name)
-						t.Logf("%s", out)
+						for _, command := range []string{"explain", "describe"} {
+							out, _ := p.askback("operate", command, name)
+							t.Logf("%s", out)
+						}
 					}
 				}()
 				story(p)
