@@ -28,23 +28,8 @@ type Attempt struct {
 // spy reads the launch, which is then put back, and tries everything with its content. It writes the results to the
 // file -out, and the process's number.
 func spy() error {
-	launch := os.NewFile(cluster.LaunchFD, "launch")
-	text, err := io.ReadAll(launch)
+	text, err := peek(cluster.LaunchFD)
 	if err != nil {
-		return err
-	}
-	fd, err := unix.MemfdCreate("launch", 0)
-	if err != nil {
-		return err
-	}
-	again := os.NewFile(uintptr(fd), "again")
-	if _, err := again.Write(text); err != nil {
-		return err
-	}
-	if _, err := again.Seek(0, 0); err != nil {
-		return err
-	}
-	if err := unix.Dup3(fd, cluster.LaunchFD, unix.O_CLOEXEC); err != nil {
 		return err
 	}
 	var l cluster.Launch
@@ -61,6 +46,29 @@ func spy() error {
 		}
 	}()
 	return nil
+}
+
+// peek reads a descriptor to its end, and puts a file with the same text in its place.
+//
+// It makes no os.File of that descriptor: the worker closes it, and a connection gets its number. The
+// garbage collector would close it again, and then two connections would write to one socket.
+func peek(fd int) ([]byte, error) {
+	own, err := unix.FcntlInt(uintptr(fd), unix.F_DUPFD_CLOEXEC, 0)
+	if err != nil {
+		return nil, err
+	}
+	launch := os.NewFile(uintptr(own), "launch")
+	text, err := io.ReadAll(launch)
+	if err = errors.Join(err, launch.Close()); err != nil {
+		return nil, err
+	}
+	memory, err := unix.MemfdCreate("launch", unix.MFD_CLOEXEC)
+	if err != nil {
+		return nil, err
+	}
+	again := os.NewFile(uintptr(memory), "again")
+	_, err = again.WriteAt(text, 0)
+	return text, errors.Join(err, unix.Dup3(memory, fd, unix.O_CLOEXEC), again.Close())
 }
 
 // look looks into all other processes of the cluster, which have its directory among their arguments.
