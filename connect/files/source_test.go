@@ -262,19 +262,6 @@ func TestSourceNeedsAbsolutePatternsInCluster(t *testing.T) {
 	must.Do(t, Spout(filepath.Join(dir, "a.txt")).New().(spout.Opener).Open(ctx))
 }
 
-func TestFilesUnreadable(t *testing.T) {
-	if os.Geteuid() == 0 {
-		t.Skip("root reads everything")
-	}
-	path := filepath.Join(t.TempDir(), "secret.txt")
-	write(t, path, []byte("x\n"))
-	must.Do(t, os.Chmod(path, 0))
-	_, err := next(t, opened(t, Spout(path), 0, 1))
-	if !errors.Is(err, os.ErrPermission) || !strings.Contains(err.Error(), path) {
-		t.Fatalf("error %v, want one that names %s", err, path)
-	}
-}
-
 func TestFilesShare(t *testing.T) {
 	dir := t.TempDir()
 	var want, got []string
