@@ -26,14 +26,14 @@ func TestSkipNeedsTheSupervisor(t *testing.T) {
 		t.Fatal("a new leader agrees before it has heard the supervisors")
 	}
 
-	h.outdated, h.silent[its.Supervisor] = other.Supervisor, true // the task would move there
+	h.outdated, h.silent[its.Supervisor] = other.Supervisor, true // the task moves there
 	h.pass(3 * time.Second)
 	h.refuses(skip(), "supervisor "+other.Supervisor+" has yet to be started with this release")
 	if r := h.record(); r.Status != cluster.Failed || len(r.Skips) > 0 {
 		t.Fatalf("after the refusals it is %s, and skips %q", r.Status, r.Skips)
 	}
 
-	h.silent[its.Supervisor] = false
+	h.outdated, h.silent[its.Supervisor] = its.Supervisor, false // the task has left it
 	h.pass(time.Second)
 	h.must(skip())
 	if r := h.record(); r.Status != cluster.Active || !slices.Equal(r.Skips, []string{tuple}) {
