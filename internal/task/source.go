@@ -29,7 +29,6 @@ type source struct {
 	unhurried bool          // it need not hurry any more
 	outage    error         // that its last call has returned
 	idleness  idleness
-	owing     owing
 	cursor    tuple.Cursor // see takeAnswers
 
 	spared, sealAt int // polls of a quiescent spout; see spare
@@ -52,6 +51,8 @@ type source struct {
 	items      uint64        // emitted, when it last had nothing
 	quiet      recovery.Tick // it has had nothing since
 	briskUntil recovery.Tick
+	owingAt    recovery.Tick // when checkOwing reports; 0: the last call had a record
+	owingItems uint64        // emitted when that was set
 
 	away      error
 	awaySince time.Time
@@ -131,7 +132,7 @@ func (d *source) poll() bool {
 			d.failCall("next", err)
 			return false
 		}
-		if d.quiet, d.owing.at = d.now, 0; d.called() || d.err != nil || d.yielding.Load() {
+		if d.quiet, d.owingAt = d.now, 0; d.called() || d.err != nil || d.yielding.Load() {
 			d.yielding.Store(false)
 			break
 		}

@@ -30,10 +30,9 @@ type Cache struct {
 	under map[string]*fetch // that are running
 }
 
-// A fetch is the check of an artefact's file, and its download if need be.
 type fetch struct {
 	done chan struct{}
-	ok   bool // valid once done is closed
+	ok   bool // the file was there and intact; valid once done is closed
 }
 
 // partial begins the names of files that are being written.
@@ -60,8 +59,8 @@ func NewCache(dir string, nc *nats.Conn, p natscluster.Subjects) (*Cache, error)
 }
 
 // Fetch returns the path of the executable, which it downloads if it is not there. Its digest has just been checked.
-// Concurrent calls for one artefact wait for one download, and share a check that has begun after
-// them. With a check for each, the last of many workers would wait for all others, and for later ones.
+// Concurrent calls for one artefact wait for one download.
+// They share a check that has begun after them, so that no worker waits for those of all others.
 func (c *Cache) Fetch(ctx context.Context, a cluster.Artefact) (string, error) {
 	if err := check(a); err != nil {
 		return "", err
@@ -91,12 +90,12 @@ func (c *Cache) Fetch(ctx context.Context, a cluster.Artefact) (string, error) {
 		close(f.done)
 	}()
 
-	if !c.intact(path, a) {
-		if err := c.download(ctx, path, a); err != nil {
-			return "", err
-		}
+	if f.ok = c.intact(path, a); f.ok {
+		return path, nil
 	}
-	f.ok = true
+	if err := c.download(ctx, path, a); err != nil {
+		return "", err
+	}
 	return path, nil
 }
 

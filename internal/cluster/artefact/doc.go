@@ -15,7 +15,7 @@
 //
 // The object store is not trusted. A failed check of its own digest shows as a timeout, so this package reads the
 // chunks itself, hashes what it reads, and does not let a byte become executable before the digest is right. A file in
-// a Cache is hashed again each time it is fetched; concurrent calls share that.
+// a Cache is hashed again each time it is fetched.
 //
 // # Caveats
 //

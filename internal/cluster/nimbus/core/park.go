@@ -51,20 +51,12 @@ func (c *Core) unparkable(t *topology) string {
 }
 
 // hostWithoutParking names a supervisor that would refuse a record that UsesParking; "" if there
-// is none. Each reads all records.
-func (c *Core) hostWithoutParking() string {
-	for _, name := range slices.Sorted(maps.Keys(c.hosts)) {
-		if h := c.hosts[name]; c.up(h) && h.withoutParking() != "" {
-			return h.withoutParking()
+// is none. Each reads all records. Those named first are looked at first.
+func (c *Core) hostWithoutParking(first ...string) string {
+	for _, name := range append(first, slices.Sorted(maps.Keys(c.hosts))...) {
+		if h := c.hosts[name]; c.up(h) && h.heartbeat != nil && h.owns(h.heartbeat) && !h.heartbeat.Parks {
+			return "supervisor " + name + " has yet to be started with this release"
 		}
-	}
-	return ""
-}
-
-// withoutParking names the supervisor if it is known to be of release 0.2 or earlier.
-func (h *host) withoutParking() string {
-	if h.heartbeat != nil && h.owns(h.heartbeat) && !h.heartbeat.Parks {
-		return "supervisor " + h.Name + " has yet to be started with this release"
 	}
 	return ""
 }

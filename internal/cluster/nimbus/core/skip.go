@@ -45,8 +45,11 @@ func (c *Core) Skip(now time.Time, q *cluster.SkipRequest) (*Write, *cluster.Rec
 // is none. A task whose host is silent may move to any other.
 func (c *Core) unskippable(r *cluster.Record) string {
 	for _, p := range r.Placement {
-		if h := c.hosts[p.Supervisor]; slices.Contains(p.Tasks, r.Failure.Task) && h != nil && c.up(h) {
-			return h.withoutParking()
+		if h := c.hosts[p.Supervisor]; slices.Contains(p.Tasks, r.Failure.Task) && h != nil && c.up(h) && h.heartbeat != nil {
+			if h.heartbeat.Parks {
+				return ""
+			}
+			return c.hostWithoutParking(p.Supervisor)
 		}
 	}
 	return c.hostWithoutParking()
