@@ -168,6 +168,14 @@ func TestFollowWarns(t *testing.T) {
 			s.roll("a.log.1")
 			s.start()
 		},
+		"may begin with too": func(s *reportSite) { // so the file of its name may be a later one
+			s.add("b.log", s.expect("banner"))
+			s.await(true)
+			s.stop()
+			s.add("next", "banner\n"+s.next(1))
+			s.rename("next", "b.log")
+			s.start()
+		},
 		"written and deleted": func(s *reportSite) {
 			if !sendsEvents(s.dir) {
 				s.t.Skip("the file system of the temporary directory sends no events")

@@ -377,7 +377,7 @@ func (h *history) check() {
 	}
 	for _, text := range h.reports {
 		if !h.lossy && !isReport(text, sayTruncated) && !(h.late && isReport(text, sayLate, sayOrder)) && !(h.banners && isReport(text, sayDoubt)) &&
-			!(h.copied && isReport(text, sayTaken)) {
+			!(h.copied && isReport(text, sayTaken, sayDoubt)) {
 			h.t.Errorf("nothing was lost, and the source says: %s", text)
 		}
 	}
