@@ -74,6 +74,9 @@ func (in *followInput) group(file *followedFile) string {
 // Regroup implements source.Regrouper.
 func (in *followInput) Regroup(at any) string { return in.group(at.(*followedEnd).File) }
 
+// GroupIn02 implements source.Regrouper.
+func (*followInput) GroupIn02(at any) string { return at.(*followedEnd).File.Group }
+
 // join returns the tracker. The first call puts the input in the place of the task's last incarnation.
 func (in *followInput) join(ctx context.Context) *tracker {
 	in.joined.Do(func() {

@@ -173,7 +173,7 @@ func (t *tracker) settle(v verdict, survey uint64) {
 			if next := t.last.byPath[string(c.file.Base)]; next != nil && next != f {
 				h.truncated = c.file.isIn(next)
 			}
-			h.shape, h.doubtful = t.last.shapeAfter(c), c.doubtful
+			h.shape, h.doubtful = t.last.shapeAfter(c), c.doubtful || was.doubtful // only the survey that finds a copy can tell
 			if c.changed != nil {
 				h.changed = c.changed.path
 			}

@@ -51,6 +51,7 @@ type Progress struct {
 	Newest Moment      `json:"newest,omitempty"` // the greatest watermark of all inputs that have not ended
 
 	Assigned *Assigned `json:"assigned,omitempty"` // nil unless a step of the task assigns event time
+	Spare    bool      `json:"spare,omitempty"`    // its source has never had a partition, so no task waits for it
 }
 
 // Uses reports whether the task has met event time.

@@ -2,6 +2,7 @@ package eventtime
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -46,6 +47,8 @@ type Standing struct {
 	Culprit msgid.Alias
 	Cause   Cause
 	Text    string
+
+	spare bool // see explainer.spare
 }
 
 // patience is how long event time may stay where it is without a reason being looked for. Heartbeats are half a second apart.
@@ -81,7 +84,7 @@ func (e *explainer) explain(t *Task) Standing {
 			s.Held, s.By = msgid.Channel{Source: p.Source, Stream: p.Stream, Target: t.Alias}.String(), p.Newest.Sub(p.Now)
 		}
 	}
-	if s.Now == End || e.now.Sub(s.Since) < patience {
+	if s.spare = e.spare(t); s.spare || s.Now == End || e.now.Sub(s.Since) < patience {
 		return s
 	}
 	at := t
@@ -125,6 +128,15 @@ func (t *Task) now() Moment {
 	return t.Progress.Now
 }
 
+// spare reports whether a task has nothing to read, and does not count since another one of its source has.
+func (e *explainer) spare(t *Task) bool {
+	is := func(t *Task) bool {
+		cause, _ := t.hindrance()
+		return t.Progress != nil && t.Progress.Spare && cause == ""
+	}
+	return is(t) && slices.ContainsFunc(e.operators[t.Alias.Operator], func(other *Task) bool { return !is(other) })
+}
+
 // source returns the task that holds back the event time of another one; nil if that has its own.
 func (e *explainer) source(t *Task) (slowest *Task) {
 	if p := t.Progress; p != nil {
@@ -137,7 +149,7 @@ func (e *explainer) source(t *Task) (slowest *Task) {
 	}
 	for _, operator := range e.from[t.Alias.Operator] {
 		for _, s := range e.operators[operator] {
-			if slowest == nil || s.now() < slowest.now() {
+			if !e.spare(s) && (slowest == nil || s.now() < slowest.now()) {
 				slowest = s
 			}
 		}

@@ -124,3 +124,17 @@ func TestOperators(t *testing.T) {
 		t.Errorf("a topology without event time has %+v", all)
 	}
 }
+
+// A task that has never had a partition is not the slowest of its source, unless all are such.
+func TestSpareTasksDoNotCount(t *testing.T) {
+	spare := func(name string) Task {
+		return with(source(name, None, 30, 30), func(t *Task) { t.Progress.Spare = true })
+	}
+	o := Operators(now, []string{"lines"}, []Task{spare("lines.0"), source("lines.1", at(9), 0, 0), spare("lines.2")}, nil)[0]
+	if text := o.Sentence(now); o.Now != at(9) || text != "" || o.Tasks[0].Cause != "" {
+		t.Errorf("at %v: %q; %+v", o.Now, text, o.Tasks[0])
+	}
+	if o = Operators(now, []string{"lines"}, []Task{spare("lines.0"), spare("lines.1")}, nil)[0]; o.Cause != Empty {
+		t.Errorf("no task has a partition: %+v", o.Standing)
+	}
+}

@@ -27,7 +27,7 @@ func Operators(now time.Time, names []string, tasks []Task, from map[string][]st
 			if s.Task.Operator != name {
 				continue
 			}
-			if len(o.Tasks) == 0 || s.Now < o.Now || s.Now == o.Now && o.Cause == "" {
+			if len(o.Tasks) == 0 || o.spare || !s.spare && (s.Now < o.Now || s.Now == o.Now && o.Cause == "") {
 				o.Standing = s
 			}
 			o.Tasks = append(o.Tasks, s)

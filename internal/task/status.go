@@ -53,7 +53,11 @@ func (c *Core) Progress() (done, total int64) {
 }
 
 // EventTime returns how far event time has come in the task, and which input holds it back. Since and Quiet are the caller's.
-func (c *Core) EventTime() eventtime.Progress { return c.clock.progress() }
+func (c *Core) EventTime() eventtime.Progress {
+	p := c.clock.progress()
+	p.Spare = c.source.vacant
+	return p
+}
 
 // Alias returns the task's.
 func (c *Core) Alias() msgid.Alias { return c.cfg.Task.Alias }

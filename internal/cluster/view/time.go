@@ -86,6 +86,8 @@ func Standings(d *cluster.Description, now time.Time) []eventtime.Operator {
 			t.Progress, t.State, t.Blocked = its.EventTime, string(its.State), its.Blocked
 			if its.Problem.Hinders() {
 				t.Problem = its.Problem.Text
+			} else if d.Record.Status == cluster.Inactive && spec.Operator(alias.Operator).Spout {
+				t.Problem = "reads nothing while the topology is inactive (askback activate " + spec.Name + ")"
 			}
 		}
 		tasks = append(tasks, t)

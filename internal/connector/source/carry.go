@@ -1,9 +1,7 @@
 package source
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -30,15 +28,19 @@ func (r *reader) kind() string {
 // has found and the task has not taken is found again.
 func (r *reader) Leave() ([]byte, error) {
 	at, err := r.appendPosition(nil, r.self.Parallel)
-	if l, ok := r.input.Of.(Leaver); ok && err == nil {
+	l, leaves := r.input.Of.(Leaver)
+	if in, regroups := r.input.Of.(Regrouper); (leaves || regroups) && err == nil {
 		left := table{positions: r.positions}
 		if err := left.decode(at, r.self.Parallel); err != nil {
 			return nil, err
 		}
-		for _, p := range left.all {
-			l.Leaving(p.at.Value) // nothing else has it
+		for i := 0; leaves && i < len(left.all); i++ {
+			l.Leaving(left.all[i].at.Value) // nothing else has it
 		}
-		at, err = left.appendPosition(nil, r.self.Parallel)
+		if at = nil; regroups {
+			at = left.for02(in, int(r.self.Alias.Index), r.self.Parallel)
+		}
+		at, err = left.appendPosition(at, r.self.Parallel)
 	}
 	return append(stored.AppendText(nil, r.kind()), at...), err
 }
@@ -124,7 +126,8 @@ func (r *reader) regroups(left [][]byte) (bool, error) {
 func (r *reader) decodeLeft(into *table, left []byte, tasks int) error {
 	d := position.Reader{B: left}
 	kind := string(d.Text())
-	err := into.decode(d.B, tasks)
+	at, _ := cutRefusal(d.B)
+	err := into.decode(at, tasks)
 	if d.Bad || kind != r.kind() || err == errPosition {
 		return reading.ErrOtherSource
 	}
@@ -166,8 +169,7 @@ func (r *reader) ForgetTime() {
 func Inspect(left []byte, yield func(partition string, at json.RawMessage, ended bool)) bool {
 	d, t := position.Reader{B: left}, table{positions: reflect.TypeFor[anyPosition]()}
 	d.Text()
-	tasks, _ := binary.Uvarint(bytes.TrimPrefix(d.B, positionForm))
-	if d.Bad || t.decode(d.B, int(tasks)) != nil {
+	if d.Bad || t.decode(cutRefusal(d.B)) != nil {
 		return false
 	}
 	for _, p := range t.all {

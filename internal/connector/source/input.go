@@ -99,6 +99,8 @@ type Sleeper interface {
 type Regrouper interface {
 	// Regroup returns the group of a partition that another plan has left.
 	Regroup(at any) string
+	// GroupIn02 returns the group that release 0.2 would have given it.
+	GroupIn02(at any) string
 }
 
 // These are connect.Waiter, connect.Position and connect.Fingerprinter.
