@@ -162,6 +162,8 @@ func (c *cursor) locate(ctx context.Context, m *metadata) (*leader, error) {
 	}
 	if t.id != (topicID{}) {
 		c.at.Topic, c.at.Witness, c.at.Earlier = t.id, witness{}, witness{}
+	} else if c.at.Topic == (topicID{}) {
+		c.findWitness(ctx, l)
 	}
 	return &l, c.validate(ctx, l)
 }

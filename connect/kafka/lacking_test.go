@@ -138,6 +138,43 @@ func TestNewLeaderWithoutEpochRequest(t *testing.T) {
 	r.has("a", "b")
 }
 
+func TestRecreatedBeforeTheFirstRecord(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"plain", "behind markers", "not recreated"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := lacking(t, map[kmsg.Key]int16{kmsg.Metadata: 9})
+			topic := b.Topic(1)
+			putTexts(b, topic, 0, "a", "b")
+			if name != "plain" {
+				beginTexts(t, b, topic, "c")(kgo.TryCommit)
+				beginTexts(t, b, topic, "d")(kgo.TryAbort)
+			}
+			var waits atomic.Int32
+			b.Fake.ControlKey(kmsg.Fetch.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+				if all := req.(*kmsg.FetchRequest); len(all.Topics) == 0 || all.Topics[0].Partitions[0].PartitionMaxBytes > 1 {
+					waits.Add(1)
+				}
+				return nil, nil, false
+			})
+			r := startReading(t, textsOf(b, topic).FromLatest())
+			r.until("it waits for records", func() bool { return waits.Load() > 0 })
+			r.stop()
+			if name == "not recreated" {
+				putTexts(b, topic, 0, "e")
+				r.start(textsOf(b, topic).FromLatest()).has("e")
+				return
+			}
+			b.Delete(topic)
+			b.Create(topic, 1)
+			texts := []string{"s", "t", "u", "v", "w", "x", "y", "z"}
+			putTexts(b, topic, 0, texts...)
+			r.start(textsOf(b, topic).FromLatest()).fails("was recreated", "AcceptLoss")
+			r.start(textsOf(b, topic).FromLatest().AcceptLoss()).has(texts...)
+		})
+	}
+}
+
 func TestRecreatedWithoutTopicIDs(t *testing.T) {
 	t.Parallel()
 	begin := func(t *testing.T) (*kafkatest.Broker, string, *reading[string]) {

@@ -172,7 +172,11 @@ func (c *consumer) starts(ctx context.Context, m *metadata, ids []partitionID, k
 		if c.bounded {
 			c.bound(id, &at, ends[id], highs[id])
 		}
-		starts[id] = at
+		start := cursor{consumer: c, id: id, at: at}
+		if l, err := m.topic(id.topic).leader(id.number); err == nil && at.Topic == (topicID{}) && at.Offset > begins[id] {
+			start.findWitness(ctx, l) // here, so that it is stored together with the start
+		}
+		starts[id] = start.at
 	}
 	return starts, nil
 }

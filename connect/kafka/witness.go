@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A witness is a record that was read from a topic without an id. While the partition has that
+// A witness is a record that was read or passed over in a topic without an id. While the partition has that
 // record at its offset, the topic has not been recreated.
 type witness struct {
 	Next int64  `json:"next"` // the offset behind it; 0: there is no witness
@@ -54,16 +54,37 @@ func (c *cursor) hearWitness(ctx context.Context, l leader) (moved bool, err err
 		return false, err
 	}
 	return true, c.beginAnew(ctx, m, fmt.Sprintf("topic %s was recreated or truncated, or this is another cluster: "+
-		"offset %d of partition %d no longer has the record that was read there", c.id.topic, w.Next-1, c.id.number))
+		"offset %d of partition %d no longer has the record that was seen there", c.id.topic, w.Next-1, c.id.number))
+}
+
+// findWitness gives a position that was not reached by reading the record before it, which may be behind some markers
+// of transactions. An error of the brokers comes again with the next fetch.
+func (c *cursor) findWitness(ctx context.Context, l leader) {
+	for offset := c.at.Offset - 1; c.witness.Next == 0 && offset >= max(0, c.at.Offset-8); offset-- {
+		w, _, err := c.witnessAt(ctx, l, offset)
+		if err != nil {
+			return
+		}
+		c.witness, c.at.Witness, c.at.Earlier = w, w, w
+	}
 }
 
 // has is false only if the partition has something else in the place of a witness. An offset outside
 // the log is left to the next fetch.
 func (c *cursor) has(ctx context.Context, l leader, w witness) (bool, error) {
+	found, excused, err := c.witnessAt(ctx, l, w.Next-1)
+	if errors.Is(err, kerr.OffsetOutOfRange) {
+		return true, nil
+	}
+	return found == w || excused, err
+}
+
+// witnessAt returns the record at an offset. If there is none, excused reports that compaction or the like explains that.
+func (c *cursor) witnessAt(ctx context.Context, l leader, offset int64) (_ witness, excused bool, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*answerWithin)
 	defer cancel()
 	req, p := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
-	p.Partition, p.CurrentLeaderEpoch, p.FetchOffset, p.PartitionMaxBytes = c.id.number, l.epoch, w.Next-1, 1 // the first batch comes whole
+	p.Partition, p.CurrentLeaderEpoch, p.FetchOffset, p.PartitionMaxBytes = c.id.number, l.epoch, offset, 1 // the first batch comes whole
 	req.Topics = []kmsg.FetchRequestTopic{{Topic: c.id.topic, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
 	resp, err := fetch(ctx, c.aside.Broker(int(l.broker)), req)
 	if err == nil {
@@ -74,18 +95,16 @@ func (c *cursor) has(ctx context.Context, l leader, w witness) (bool, error) {
 	if err == nil {
 		err = kerr.ErrorForCode(got.ErrorCode)
 	}
-	if errors.Is(err, kerr.OffsetOutOfRange) {
-		return true, nil
-	} else if err != nil {
-		return false, err
+	if err != nil {
+		return witness{}, false, err
 	}
-	u, err := unpack(&got, w.Next-1, 1, c.decompressor)
+	u, err := unpack(&got, offset, 1, c.decompressor)
 	if err != nil || len(u.runs) == 0 {
-		return true, err
+		return witness{}, true, err
 	}
 	var r rawRecord
-	if first := u.runs[0]; !first.pop(&r) || r.offset != w.Next-1 {
-		return first.sparse || c.compacted, nil
+	if first := u.runs[0]; !first.pop(&r) || r.offset != offset {
+		return witness{}, first.sparse || c.compacted, nil
 	}
-	return witnessOf(&r) == w, nil
+	return witnessOf(&r), false, nil
 }
