@@ -49,6 +49,11 @@ func deliveryOf(name string, at droppedEnd) delivery {
 // SourceKind implements source.Kinded.
 func (*folder) SourceKind() string { return "files.Watch" }
 
+// PartitionLabel returns what the runtime's messages call a delivery.
+func (*folder) PartitionLabel(name string) string {
+	return "file " + deliveryOf(name, droppedEnd{}).path
+}
+
 // isFile reports whether s is the very file that was delivered. Without a time of birth, its inode may be in use again.
 func (d delivery) isFile(s *sighting) bool {
 	return d.inode != 0 && s.inode.number == d.inode && s.born == d.born && (d.born != 0 || s.path == d.path || d.isAlike(s))

@@ -84,6 +84,17 @@ func (s *dropSite) fails(with string) {
 	}
 }
 
+func TestWatchNamesAFileByItsPath(t *testing.T) {
+	s := &dropSite{T: t, dir: t.TempDir(), tasks: 1}
+	s.source = Watch(format.Text(), s.dir).Settle(0)
+	whole := compressed(t, []byte("1\n2\n"))
+	s.write("a (1).gz", string(whole[:len(whole)-4]))
+	err := s.run(func() bool { return false })
+	if text := fmt.Sprint(err); !strings.Contains(text, "file "+s.path("a (1).gz")+": ") || strings.Contains(text, "partition") {
+		t.Errorf("the error is %v", err)
+	}
+}
+
 func (s *dropSite) holds(dir string, names ...string) {
 	s.Helper()
 	must.Do(s, s.run(func() bool {

@@ -15,11 +15,19 @@ func isOutage(err error) bool { return bolt.IsOutage(err) && !bolt.IsPermanent(e
 
 // failed returns the error of a partition's Read for the task. That of a partition which had caught
 // up is new, whatever earlier incarnations have met.
-func (p *partition) failed(at int64, err error) error {
-	if err = failure("partition "+p.name, err); p.passed {
+func (r *reader) failed(p *partition, at int64, err error) error {
+	if err = failure(r.label(p), err); p.passed {
 		return err
 	}
 	return &reading.StuckError{At: fmt.Sprint(p.name, "@", at), Err: err}
+}
+
+// label returns what messages call a partition.
+func (r *reader) label(p *partition) string {
+	if in, ok := r.input.Of.(interface{ PartitionLabel(name string) string }); ok {
+		return in.PartitionLabel(p.name)
+	}
+	return "partition " + p.name
 }
 
 // failure returns an error of a connector for the task. That must not take it for the end of the

@@ -92,7 +92,7 @@ func (r *reader) turn(p *partition) error {
 		}
 		r.finish(p)
 	default:
-		return p.failed(p.at.Offset, b.err)
+		return r.failed(p, p.at.Offset, b.err)
 	}
 	return nil
 }
@@ -193,10 +193,10 @@ func (r *reader) absent(p *partition) error {
 	silent := r.task.Now() - p.heardAt
 	switch {
 	case p.away != nil:
-		return fmt.Errorf("partition %s: %w", p.name, p.away)
+		return fmt.Errorf("%s: %w", r.label(p), p.away)
 	case len(p.batches) > 0 && r.lister != nil: // a recorded turn may wait for the rest
 	case !p.caughtUp && silent >= silence:
-		return fmt.Errorf("partition %s has not answered for %d s", p.name, int(silent.Seconds()))
+		return fmt.Errorf("%s has not answered for %d s", r.label(p), int(silent.Seconds()))
 	}
 	return nil
 }

@@ -170,8 +170,8 @@ func (r *reader) repeatTurn(p *partition, records int, end int64, mark uint64, e
 		r.begin(p)
 	}
 	differs := func(how string, args ...any) error {
-		return bolt.Permanent(fmt.Errorf("partition %s has changed: before the task was restored it had %d records that ended at offset %d, and now %s. "+
-			"Later tasks may have processed them: bring these records back, or "+reading.Restore, p.name, records, end, fmt.Sprintf(how, args...)))
+		return bolt.Permanent(fmt.Errorf("%s has changed: before the task was restored it had %d records that ended at offset %d, and now %s. "+
+			"Later tasks may have processed them: bring these records back, or "+reading.Restore, r.label(p), records, end, fmt.Sprintf(how, args...)))
 	}
 	if len(p.batches) == 0 {
 		return r.await(p, p.at.Offset)
@@ -190,12 +190,12 @@ func (r *reader) repeatTurn(p *partition, records int, end int64, mark uint64, e
 	case b.err == io.EOF:
 		return differs("it ends at %d", at)
 	case b.err != nil && !isOutage(b.err):
-		return p.failed(at, b.err)
+		return r.failed(p, at, b.err)
 	default:
 		p.away = b.err
 		return r.await(p, at)
 	}
-	if err := b.checkLimit(n, exceeded); err != nil {
+	if err := b.checkLimit(r, n, exceeded); err != nil {
 		return err
 	}
 	r.task.Away(nil)
@@ -228,7 +228,7 @@ func (r *reader) gather(p *partition, records int) *Batch {
 func (r *reader) await(p *partition, at int64) error {
 	reason := r.absent(p)
 	if p.away == nil && p.caughtUp {
-		reason = fmt.Errorf("partition %s ends at offset %d, and had more records before the task was restored: if they are gone, "+reading.Restore, p.name, at)
+		reason = fmt.Errorf("%s ends at offset %d, and had more records before the task was restored: if they are gone, "+reading.Restore, r.label(p), at)
 	}
 	r.task.Away(reason)
 	if r.wake == nil {

@@ -72,7 +72,7 @@ func (b *Batch) exceeded() sizes.Limit {
 }
 
 // checkLimit fails if the limit treats the next records otherwise than in their recorded turn.
-func (b *Batch) checkLimit(records int, exceeded sizes.Limit) error {
+func (b *Batch) checkLimit(r *reader, records int, exceeded sizes.Limit) error {
 	const remedy = "drain the topology with that setting (--drain), and change it then"
 	for i := 0; i < len(b.rejects) && b.rejects[i].index < b.taken+records; i++ {
 		switch x := &b.rejects[i]; {
@@ -85,6 +85,6 @@ func (b *Batch) checkLimit(records int, exceeded sizes.Limit) error {
 	if exceeded == 0 {
 		return nil
 	}
-	return bolt.Permanent(fmt.Errorf("partition %s: the record before offset %d was given up under --max-record %d by a run that was not drained: %s",
-		b.of.name, b.offset(b.taken), exceeded, remedy))
+	return bolt.Permanent(fmt.Errorf("%s: the record before offset %d was given up under --max-record %d by a run that was not drained: %s",
+		r.label(b.of), b.offset(b.taken), exceeded, remedy))
 }
