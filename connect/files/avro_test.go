@@ -93,6 +93,35 @@ func TestAvroContainersAreReadAndWritten(t *testing.T) {
 	}
 }
 
+func TestAvroContainerHasLargeBlocks(t *testing.T) {
+	const orders = 30_000
+	in := t.TempDir()
+	must.Do(t, os.WriteFile(filepath.Join(in, "a.avro"), avroFile(t, orders), 0o666))
+	for pattern, option := range map[string]files.Option{
+		"out":     files.Single(),
+		"*/out.*": files.FolderBy("odd", func(o avroOrder) string { return fmt.Sprint(o.ID % 2) }),
+	} {
+		dir, top := t.TempDir(), stream.New("blocks")
+		f := avro.Container[avroOrder]("")
+		stream.To(stream.From(top, "in", files.Read(f, in)), "out", files.Write(f, filepath.Join(dir, "out"), option))
+		must.Get(askback.Run(t.Context(), top))
+		var ids []int64
+		blocks := 0
+		for _, part := range must.Get(filepath.Glob(filepath.Join(dir, pattern))) {
+			file := must.Get(os.ReadFile(part))
+			blocks += bytes.Count(file, file[len(file)-16:]) - 1
+			r := must.Get(ocf.NewReader(bytes.NewReader(file)))
+			for v := (avroOrder{}); r.Decode(&v) == nil; {
+				ids = append(ids, v.ID)
+			}
+		}
+		read := len(ids)
+		if slices.Sort(ids); read != orders || len(slices.Compact(ids)) != orders || blocks > orders/100 {
+			t.Errorf("%s: %d orders in %d blocks", pattern, read, blocks)
+		}
+	}
+}
+
 func TestAvroContainerThatCannotBeReadFailsTheJob(t *testing.T) {
 	sound := avroFile(t, 20)
 	for want, content := range map[string][]byte{

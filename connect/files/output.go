@@ -34,6 +34,7 @@ type output struct {
 	options
 	path     string
 	header   []byte   // what each staged part begins with
+	blocks   merger   // may be nil
 	form     partForm // of new parts
 	spelling uint32   // a checksum of their format, as far as no header tells it
 	code     uint32   // see codeOf; 0 if the format is not the user's own

@@ -131,6 +131,9 @@ func (s *spoolSplitter) Write(data []byte) (int, error) {
 
 func (s *spoolSplitter) flush(last bool) error {
 	for _, p := range s.pieces {
+		if s.of.blocks != nil {
+			p.buf = s.of.blocks.Merge(p.buf)
+		}
 		if len(p.buf) > 0 || last {
 			if err := s.of.extendPiece(p, last); err != nil {
 				return err

@@ -41,6 +41,9 @@ func (o *output) flush() error {
 			return err
 		}
 	}
+	if o.blocks != nil && !o.form.Spool {
+		o.buf = o.blocks.Merge(o.buf)
+	}
 	err := o.try("write", func() error {
 		_, err := o.file.WriteAt(o.buf, o.staged.Size)
 		return err

@@ -61,6 +61,9 @@ func Write[T any](f format.Format[T], path string, opts ...Option) stream.Sink[T
 	})
 }
 
+// A merger is an encoder that joins the records of one write into blocks. So a snapshot covers only whole blocks.
+type merger interface{ Merge(records []byte) []byte }
+
 // A framer marks where the records of a format end in a file.
 type framer struct {
 	framing        format.FileEncoder // nil: lines
@@ -69,6 +72,7 @@ type framer struct {
 
 func (r *framer) derive(out *output, of, encoder any) error {
 	out.header = nil
+	out.blocks, _ = encoder.(merger)
 	if r.framing, _ = encoder.(format.FileEncoder); r.framing != nil {
 		out.header = r.framing.AppendHeader(nil)
 		return nil

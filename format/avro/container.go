@@ -164,10 +164,12 @@ func (u *unpacker) decompress(block []byte) (plain []byte, err error) {
 	return plain, nil
 }
 
-// A packer is the coder of container files. A sink may end a file behind any record, so each is a block of its own.
+// A packer is the coder of container files. A sink may end a file behind any record, so each is a block of its own
+// until Merge.
 type packer struct {
 	*coder
 	sync [syncSize]byte
+	data *[]byte // of the block that Merge is making
 }
 
 // Extension returns how the names of its files end.
@@ -177,7 +179,7 @@ func (packer) Extension() string { return ".avro" }
 func (p packer) NewEncoder() (framing.Encoder, error) {
 	_, err := p.coder.NewEncoder()
 	sum := sha256.Sum256([]byte(p.text))
-	return packer{p.coder, [syncSize]byte(sum[:])}, err
+	return packer{p.coder, [syncSize]byte(sum[:]), new([]byte)}, err
 }
 
 func (p packer) AppendHeader(dst []byte) []byte {
@@ -189,5 +191,32 @@ func (p packer) AppendHeader(dst []byte) []byte {
 }
 
 func (p packer) AppendRecord(dst, record []byte) []byte {
-	return append(appendString(binary.AppendVarint(dst, 1), record), p.sync[:]...)
+	return p.appendBlock(dst, 1, record)
+}
+
+func (p packer) appendBlock(dst []byte, count int64, data []byte) []byte {
+	return append(appendString(binary.AppendVarint(dst, count), data), p.sync[:]...)
+}
+
+// Merge joins blocks, in place, until they have 64 KiB. It leaves alone those of another schema.
+func (p packer) Merge(blocks []byte) []byte {
+	rest := blocks
+	if bytes.HasPrefix(blocks, []byte(plaintext.AvroContainer)) {
+		_, rest, _ = bytes.Cut(blocks, p.sync[:])
+	}
+	for out := blocks[:len(blocks)-len(rest)]; ; {
+		var count int64
+		for *p.data = (*p.data)[:0]; len(rest) > 0 && len(*p.data) < 64<<10; {
+			in := input{b: rest}
+			n, data := in.long(), in.bytes()
+			if in.err != nil || !bytes.HasPrefix(in.b, p.sync[:]) || count > 0 && len(data) > 64<<10 {
+				break
+			}
+			count, *p.data, rest = count+n, append(*p.data, data...), in.b[syncSize:]
+		}
+		if count == 0 {
+			return append(out, rest...)
+		}
+		out = p.appendBlock(out, count, *p.data)
+	}
 }

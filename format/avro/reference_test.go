@@ -85,6 +85,7 @@ func TestAgreesWithConfluent(t *testing.T) {
 				check("resolve", err)
 			}
 		}
+		file = packer.(interface{ Merge([]byte) []byte }).Merge(file)
 		var theirs struct {
 			Records [][]byte
 			File    []byte

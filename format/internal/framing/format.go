@@ -100,3 +100,11 @@ func (e *encoder[T]) Append(ctx context.Context, dst []byte, v *T) ([]byte, erro
 
 // AppendKey implements format.KeyEncoder.
 func (e *encoder[T]) AppendKey(dst []byte, v *T) ([]byte, error) { return e.Encoder.AppendKey(dst, v) }
+
+// Merge shortens a run of whole records of a file in place, if the format has blocks. The run may begin with the header.
+func (e *encoder[T]) Merge(records []byte) []byte {
+	if m, ok := e.Encoder.(interface{ Merge([]byte) []byte }); ok {
+		return m.Merge(records)
+	}
+	return records
+}
