@@ -25,7 +25,8 @@ import (
 // A file is written with one value on each line. It is also read if its values take several lines
 // each, or, where T is a struct or a map, if they are the elements of one array.
 //
-// A source warns once if a record matches no field of T, or if encoding/json alters one of its values.
+// A source warns once if a record matches no field of T, if a name seems misspelled, or if encoding/json
+// alters one of its values.
 func JSON[T any](options ...JSONOption) Format[T] {
 	f := &jsonFormat[T]{jsonOptions{maxBytes: 4 << 20, maxDepth: 128, jsonPaths: new(jsonPaths)}}
 	for _, set := range options {
@@ -160,12 +161,23 @@ type jsonReader struct {
 	jsonFile
 	fast   bool
 	doubts jsonDoubts
+	ahead  int  // records that are split off, and not decoded
+	ended  bool // no other follows them
+}
+
+// Split notes where a file ends. Only a warning depends on that.
+func (d *jsonReader) Split(text []byte, atEnd bool) (size int, record []byte, err error) {
+	if size, record, err = d.jsonFile.Split(text, atEnd); record != nil {
+		d.ahead++
+	}
+	d.ended = atEnd && size == len(text)
+	return size, record, err
 }
 
 const jsonMark = "\xef\xbb\xbf"
 
 func (d *jsonReader) decode(ctx context.Context, record []byte, v any) error {
-	if d.records != nil && !d.inFile {
+	if d.ahead--; d.records != nil && !d.inFile {
 		return bolt.Permanent(errors.New("format.JSONRecords reads only files: decode a message into a struct with a slice, and divide that with stream.FlatMap"))
 	}
 	if len(record) > d.maxBytes {
@@ -212,7 +224,7 @@ func (d *jsonReader) decode(ctx context.Context, record []byte, v any) error {
 		err = d.standard(text, v)
 	}
 	if err == nil {
-		d.doubts.check(ctx, text, reflect.ValueOf(v).Elem())
+		d.doubts.check(ctx, text, reflect.ValueOf(v).Elem(), d.ended && d.ahead == 0)
 		return nil
 	}
 	reflect.ValueOf(v).Elem().SetZero()

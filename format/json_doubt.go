@@ -21,10 +21,12 @@ type jsonDoubts struct {
 	names         []string // of the fields of the struct
 	anys, unicode bool     // to look for rounded integers, and for bad text
 	records       uint64
+	absent, extra []string // the names that the first records lack, and their keys that are no names
 }
 
 func newJSONDoubts(t reflect.Type) jsonDoubts {
 	d := jsonDoubts{names: jsonKeys(jsonPointee(t), nil)}
+	d.absent = slices.Clone(d.names)
 	for _, p := range jsonReading.parts(nil, t, "") {
 		d.anys = d.anys || p.t.Kind() == reflect.Interface
 		d.unicode = d.anys || d.unicode || p.t.Kind() == reflect.String || p.t.Kind() == reflect.Map
@@ -48,13 +50,16 @@ func jsonKeys(t reflect.Type, outer []reflect.Type) (names []string) {
 	return names
 }
 
-// check follows the decoding of a text into v.
-func (d *jsonDoubts) check(ctx context.Context, text []byte, v reflect.Value) {
+// check follows the decoding of a text into v. Last reports that it ends its file.
+func (d *jsonDoubts) check(ctx context.Context, text []byte, v reflect.Value, last bool) {
 	// A record without a match is zero. Of the others, the 1st, 2nd, 4th and so on are looked at.
 	if d.records++; d.names != nil {
 		if v := reflect.Indirect(v); d.records&(d.records-1) == 0 || v.IsZero() {
 			d.checkNames(ctx, text, v.Type())
 		}
+	}
+	if len(d.absent) > 0 && d.names != nil {
+		d.checkSpelling(ctx, text, jsonPointee(v.Type()), last || d.records == 16)
 	}
 	if d.unicode && (!utf8.Valid(text) || jsonHasHalfPair(text)) {
 		d.unicode = false
@@ -93,6 +98,37 @@ func (d *jsonDoubts) checkNames(ctx context.Context, text []byte, t reflect.Type
 				fmt.Errorf("a record has %q: give the field the tag `json:%[1]q`", keys[like]))
 		}
 	}
+}
+
+// checkSpelling looks at one of the first records. It warns only after the last of them, since a field may be optional.
+func (d *jsonDoubts) checkSpelling(ctx context.Context, text []byte, t reflect.Type, last bool) {
+	jsonSeek(text, jsonSpace(text, 0), func(key []byte) bool {
+		is := func(name string) bool { return strings.EqualFold(name, string(key)) }
+		if d.absent = slices.DeleteFunc(d.absent, is); len(d.extra) < 200 && !slices.ContainsFunc(d.names, is) && !slices.ContainsFunc(d.extra, is) {
+			d.extra = append(d.extra, string(key))
+		}
+		return false
+	})
+	for ; last && len(d.absent) > 0; d.absent = d.absent[1:] {
+		name := jsonFold(d.absent[0])
+		if i := slices.IndexFunc(d.extra, func(key string) bool { return jsonNear(jsonFold(key), name) }); i >= 0 {
+			reading.WarnOnce(ctx, fmt.Sprintf("the JSON field %s of %v stays zero", d.absent[0], t),
+				fmt.Errorf("the first records lack it, and have %q: if that is meant, give the field the tag `json:%[1]q`", d.extra[i]))
+		}
+	}
+}
+
+// jsonNear reports whether two names are at most one slip apart. Short ones such as id and ip, and numbered ones, are so by design.
+func jsonNear(a, b string) bool {
+	long := max(len(a), len(b)) > 3
+	for a != "" && b != "" && a[0] == b[0] {
+		a, b = a[1:], b[1:]
+	}
+	for a != "" && b != "" && a[len(a)-1] == b[len(b)-1] {
+		a, b = a[:len(a)-1], b[:len(b)-1]
+	}
+	slip := max(len(a), len(b)) == 1 || len(a) == 2 && len(b) == 2 && a[0] == b[1] && a[1] == b[0]
+	return a == b || long && slip && !strings.ContainsAny(a+b, "0123456789")
 }
 
 // jsonCheckWritten warns of the escape that stands for an invalid byte. A valid U+FFFD has none.

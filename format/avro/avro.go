@@ -70,6 +70,7 @@ type coder struct {
 	writers  *registry.Cache[reader]
 	id       *registry.Cache[uint32] // one entry: of the format's schema
 	lookout  registry.Lookout
+	units    sync.Map // a bareUnit for each path of a field
 
 	library  func() (*avro.Schema, error)  // own, for decodeAsEarlier
 	resolved *registry.Cache[*avro.Schema] // likewise
@@ -185,7 +186,12 @@ func (c *coder) wholeBytes(read reader) reader {
 }
 
 func (c *coder) readerOf(p *planner, w *node) (reader, error) {
+	p.units = &c.units
 	read, err := p.reader(w, cmp.Or(c.own, w), c.values)
+	for _, unit := range p.mixed {
+		rest := read
+		read = func(in *input, v reflect.Value) error { unit.warn(in.ctx); return rest(in, v) }
+	}
 	return read, about(err, "it cannot be read as %v", c.values)
 }
 

@@ -27,8 +27,11 @@ type planner struct {
 	derived bool
 	member  member // the field of a struct that is being planned
 	readers map[step]*reader
-	tags    []any // of the writer's fields that are read
-	lacks   bool  // the writer lacks a field
+	tags    []any      // of the writer's fields that are read
+	lacks   bool       // the writer lacks a field
+	path    string     // that leads to member
+	units   *sync.Map  // of the coder, if the writer is not its own schema
+	mixed   []bareUnit // see noteBare
 
 	mu      sync.Mutex // writers are also planned later, for what an interface holds
 	writers map[step]*writer
@@ -269,6 +272,8 @@ func (p *planner) boxed(w, r *node, t reflect.Type) (reader, error) {
 // record reads into the members of a struct, or into a map.
 func (p *planner) record(w, r *node, t reflect.Type, members []member) (_ reader, err error) {
 	if isMap(t) {
+		defer func(outer string) { p.path = outer }(p.path)
+		p.path += " " + w.name // a map takes records of any type
 		for _, f := range r.fields {
 			members = append(members, member{name: f.name, typ: t.Elem()})
 		}
@@ -332,8 +337,8 @@ func (p *planner) record(w, r *node, t reflect.Type, members []member) (_ reader
 
 // inMember returns the reader of a field, which is given the struct or the map.
 func (p *planner) inMember(w, r *node, m member) (reader, error) {
-	defer func(outer member) { p.member = outer }(p.member)
-	p.member = m
+	defer func(outer member, path string) { p.member, p.path = outer, path }(p.member, p.path)
+	p.member, p.path = m, p.path+"."+m.name
 	read, err := p.reader(w, r, m.typ)
 	switch {
 	case len(m.index) == 1:

@@ -162,7 +162,7 @@ func converter(n *node, t reflect.Type, writing bool) (*avro.Schema, error) {
 
 // scalar returns the reader of a type without parts.
 func (p *planner) scalar(w, r *node, t reflect.Type) (reader, error) {
-	if isAny(t) {
+	if p.noteBare(w, r, t); isAny(t) {
 		s, err := r.library(r.logical)
 		var v any
 		if err == nil {
@@ -206,6 +206,25 @@ func (p *planner) scalar(w, r *node, t reflect.Type) (reader, error) {
 		warn(in.ctx)
 		return read(in, v)
 	}, nil
+}
+
+// A bareUnit is what the first writer has meant by the bare values of a field.
+type bareUnit struct {
+	name string
+	warn func(context.Context)
+}
+
+// noteBare has the plan warn if a field gets a time or a decimal unconverted, in another unit than before.
+func (p *planner) noteBare(w, r *node, t reflect.Type) {
+	if p.units == nil || w.measures() == "" || converts(t, w) || t == timeType || t == durationType || isAny(t) && r.logical != "" {
+		return
+	}
+	unit := strings.NewReplacer("local-", "", "decimal", fmt.Sprint("decimal of scale ", w.scale)).Replace(w.unit)
+	warn := warning("field %s gets bare values, and was written both as %s and in another unit: "+
+		"read it into a time.Time, a time.Duration or a *big.Rat, which convert each", p.member.name, unit)
+	if first, _ := p.units.LoadOrStore(p.path, bareUnit{unit, warn}); first.(bareUnit).name != unit {
+		p.mixed = append(p.mixed, first.(bareUnit))
+	}
 }
 
 // guesses reports whether the unit of a node is the default of a derived schema.

@@ -1,0 +1,67 @@
+package format
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/askback/askback/internal/connector/source/reading"
+)
+
+type jsonSale struct {
+	FirstName     string
+	ID, IP, Line2 string
+	Amount        int
+	Country       string
+}
+
+func TestJSONMisspelledNames(t *testing.T) {
+	for record, like := range map[string]string{
+		`{"id":"a","amuont":1}`:                          "amuont",
+		`{"id":"a","amounts":1}`:                         "amounts",
+		`{"id":"a","AMONT":1}`:                           "AMONT",
+		`{"id":"a","frist-name":"b"}`:                    "frist-name",
+		`{"id":"a","first_name":"b"}`:                    "first_name",
+		`{"id":"a","anount":1}`:                          "anount",
+		`{"id":"a","amount":null,"amounts":1}`:           "",
+		`{"id":"a","io":1,"line1":"b","line":"c"}`:       "",
+		`{"id":"a","count":1,"price":2,"items":[]}`:      "",
+		`{"id":"a","buyer":null,"other":{"amuont":1}}`:   "",
+		`{"id":"a","` + strings.Repeat("k", 99) + `":1}`: "",
+	} {
+		got := jsonWarnings[jsonSale](t, slices.Repeat([]string{record}, 40)...)
+		if len(got) != min(len(like), 1) || like != "" && !strings.Contains(got[0], "`json:\""+like+"\"`") {
+			t.Errorf("%s: %q", record, got)
+		}
+	}
+	records := slices.Repeat([]string{`{"id":"a","county":"b"}`}, 40)
+	records[10] = `{"country":"c"}`
+	if got := jsonWarnings[jsonSale](t, records...); got != nil {
+		t.Errorf("a field that is rare: %q", got)
+	}
+}
+
+func TestJSONMisspelledNameInShortFile(t *testing.T) {
+	const first = `{"id":"a","county":"b"}`
+	for file, want := range map[string]int{first: 1, first + "\n{}\n\n": 1, "[" + first + ",{}]\n": 1, first + "\n" + `{"country":"c"}`: 0} {
+		task, d := new(jsonWarned), jsonDecoderOf[jsonSale](t)
+		if _, err := d.Header([]byte(file), true); err != nil {
+			t.Fatal(err)
+		}
+		var records [][]byte
+		for text := []byte(file); len(text) > 0; {
+			size, record, _ := d.Split(text, true)
+			if text = text[size:]; record != nil {
+				records = append(records, record)
+			}
+		}
+		for _, record := range records {
+			if err := d.Decode(reading.WithTask(t.Context(), task), record, new(jsonSale)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if len(task.texts) != want {
+			t.Errorf("%q: %q", file, task.texts)
+		}
+	}
+}
