@@ -28,8 +28,8 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/cluster/daemon"
 	"github.com/askback/askback/internal/cluster/view"
-	"github.com/askback/askback/internal/recovery/recoverytest"
 	"github.com/askback/askback/internal/testkit/natstest"
+	"github.com/askback/askback/internal/testkit/replaytest"
 	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/topology"
@@ -181,7 +181,7 @@ func TestDev(t *testing.T) {
 		}
 	}
 	if recovery == nil || recovery.Incarnation != 2 ||
-		!recoverytest.ExactReplay(recovery.Missed, recovery.Replayed, recovery.Duplicates, recovery.ReplaySeconds >= 1) {
+		!replaytest.Exact(recovery.Missed, recovery.Replayed, recovery.Duplicates, recovery.ReplaySeconds >= 1) {
 		t.Errorf("explained as %+v", recovery)
 	}
 	t.Run("replay", func(t *testing.T) { replayed(t, u) })

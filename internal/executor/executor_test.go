@@ -22,9 +22,9 @@ import (
 	"github.com/askback/askback/internal/checkpoint/memlog"
 	"github.com/askback/askback/internal/executor"
 	"github.com/askback/askback/internal/recovery/backtrack"
-	"github.com/askback/askback/internal/recovery/recoverytest"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/task"
+	"github.com/askback/askback/internal/testkit/replaytest"
 	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/internal/transport/memchan"
 	"github.com/askback/askback/msgid"
@@ -185,7 +185,7 @@ func has(t *testing.T, sink *bolt.Collector, n int64, but ...int64) {
 
 // exact reports whether a task was resent what it had missed.
 func exact(r executor.Recovery) bool {
-	return recoverytest.ExactReplay(r.Missed, r.Replayed, r.Duplicates, r.Replay >= 250*time.Millisecond)
+	return replaytest.Exact(r.Missed, r.Replayed, r.Duplicates, r.Replay >= 250*time.Millisecond)
 }
 
 func TestPanicOnce(t *testing.T) {

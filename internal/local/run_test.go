@@ -23,11 +23,11 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/faults"
 	"github.com/askback/askback/internal/executor/inject"
-	"github.com/askback/askback/internal/recovery/recoverytest"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/natstest"
 	"github.com/askback/askback/internal/testkit/nightly"
+	"github.com/askback/askback/internal/testkit/replaytest"
 	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/internal/transport/natschan/embed"
 	"github.com/askback/askback/spout"
@@ -81,7 +81,7 @@ func TestRunKills(t *testing.T) {
 			hasSquares(t, sink, 20_000)
 			total := r.Totals()
 			slow := slices.ContainsFunc(r.Recoveries, func(rec askback.Recovery) bool { return rec.Took >= time.Second })
-			exact := recoverytest.ExactReplay(total.Missed, total.Replayed, total.Duplicates, slow)
+			exact := replaytest.Exact(total.Missed, total.Replayed, total.Duplicates, slow)
 			if r.Kills != 6 || len(r.Recoveries) < 6 || !exact || r.Resumed || r.Strategy != strategy.Backtrack || len(r.Tasks) != 4 {
 				t.Errorf("seed %d: %+v", seed, r)
 			}

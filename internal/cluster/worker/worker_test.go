@@ -12,8 +12,8 @@ import (
 	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
-	"github.com/askback/askback/internal/recovery/recoverytest"
 	"github.com/askback/askback/internal/status"
+	"github.com/askback/askback/internal/testkit/replaytest"
 	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/msgid"
 )
@@ -278,7 +278,7 @@ func TestCrash(t *testing.T) {
 
 // exact reports whether a task was resent what it had missed. An ASK is repeated after 250 ms here.
 func exact(r *cluster.Recovery) bool {
-	return recoverytest.ExactReplay(r.Missed, r.Replayed, r.Duplicates, r.Replay >= 250)
+	return replaytest.Exact(r.Missed, r.Replayed, r.Duplicates, r.Replay >= 250)
 }
 
 // A restored source of an inactive or failed topology is not called, so its input is not in doubt.

@@ -14,8 +14,8 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/view"
-	"github.com/askback/askback/internal/recovery/recoverytest"
 	"github.com/askback/askback/internal/testkit/nightly"
+	"github.com/askback/askback/internal/testkit/replaytest"
 	"github.com/askback/askback/msgid"
 )
 
@@ -241,7 +241,7 @@ func (r *run) settle() {
 		}
 		recoveries++
 		rec := e.Recovery
-		if !recoverytest.ExactReplay(rec.Missed, rec.Replayed, rec.Duplicates, rec.ReplaySeconds >= 1) && (!r.delayed || rec.Replayed > rec.Missed) {
+		if !replaytest.Exact(rec.Missed, rec.Replayed, rec.Duplicates, rec.ReplaySeconds >= 1) && (!r.delayed || rec.Replayed > rec.Missed) {
 			f.t.Errorf("%v (incarnation %d): missed %d, replayed %d", rec.Task, rec.Incarnation, rec.Missed, rec.Replayed)
 		}
 		r.seen[e.Recovery.Task] = max(r.seen[e.Recovery.Task], e.Recovery.Incarnation)

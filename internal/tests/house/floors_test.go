@@ -29,7 +29,7 @@ var house = []string{
 	"internal/keyed/changelog", "internal/stored/meaning",
 	"msgid", "strategy", "internal/codec/wire", "internal/codec/shape", "internal/codec/short", "internal/codec/lane", "internal/task/unsaved",
 	"internal/task/linger",
-	"internal/testkit/must", "internal/testkit/confluent", "internal/testkit/surface", "internal/testkit/storytest",
+	"internal/testkit/must", "internal/testkit/replaytest", "internal/testkit/confluent", "internal/testkit/surface", "internal/testkit/storytest",
 	"internal/status/hotkeys", "internal/status/health", "internal/status/activity", "internal/status/refusals",
 	"internal/eventtime", "internal/sim/seeds",
 
@@ -143,7 +143,7 @@ var pure = map[string][]string{
 // testKits are for tests, which may import them from any floor. Other code may not, but for the places in
 // usesTestKits.
 var testKits = []string{
-	"faults", "cli", "internal/testkit/surface", "internal/testkit/must",
+	"faults", "cli", "internal/testkit/surface", "internal/testkit/must", "internal/testkit/replaytest",
 	"internal/testkit/browsertest", "bolt/bolttest", "internal/recovery/recoverytest",
 	"internal/cluster/standin", "internal/testkit/storytest", "internal/metrics/metricstest",
 	"stream/streamtest", "internal/connector/plaintext/savedtest", "connect/connecttest",
