@@ -215,7 +215,7 @@ func (in *followInput) List(ctx context.Context, known connect.Known[followedEnd
 	in.taken = t.verdict
 	l.Partitions = in.listKnown(ctx, known)
 	fresh, err := in.listFresh(ctx, known)
-	l.Partitions = append(l.Partitions, fresh...)
+	l.Partitions, t.last.byLog = append(l.Partitions, fresh...), nil
 	return l, err
 }
 

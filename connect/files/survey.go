@@ -113,7 +113,7 @@ func (s *survey) addMatches() error {
 				continue
 			}
 			if f := s.add(&logFile{path: path, log: path, role: roleLive}); f != nil {
-				s.logs[f.real] = followedLog{path, true}
+				s.logs[f.real] = followedLog{f.path, true}
 			} else if s.of.spells(path) {
 				if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() && !info.IsDir() {
 					return fmt.Errorf("%w: %s is a pipe, a socket or a device, which cannot be read again after a crash: let its writer write to a file", ErrNoFiles, path)
@@ -305,12 +305,20 @@ func (s *survey) add(f *logFile) *logFile {
 		return nil
 	}
 	before := s.last.byPath[f.path]
+	if before != nil && before.path == f.log {
+		f.log = before.path // readers keep that of an earlier survey
+	}
+	if before != nil && before.path == f.path {
+		f.path = before.path
+	}
 	switch {
 	case err != nil || f.real != "":
 	case before != nil && before.fileStat == f.fileStat && before.path == f.path:
 		f.real = before.real
 	default:
-		f.real, err = filepath.EvalSymlinks(f.path)
+		if f.real, err = filepath.EvalSymlinks(f.path); f.real == f.path {
+			f.real = f.path // one string, not two
+		}
 	}
 	if absent(err) {
 		if _, err := os.Readlink(f.path); err != nil { // a link to nowhere may stay so

@@ -23,7 +23,7 @@ type lastOwn struct {
 
 // buffer returns room for the next own.
 func (l *lastOwn) buffer() []byte {
-	if b := l.spare.Value(); b != nil {
+	if b := l.spare.Value(); b != nil && cap(*b) > len(l.own) { // else it would grow by more than it needs
 		return *b
 	}
 	return nil
@@ -37,12 +37,12 @@ func (d *snapshots) large(own []byte) bool {
 // next returns what a snapshot stores of own, which it keeps.
 func (l *lastOwn) next(own []byte, full bool) []byte {
 	was := l.own
-	if l.own, l.spare = own, (weak.Pointer[[]byte]{}); full || was == nil {
+	if l.own, l.spare = own, weak.Make(new(was[:0])); full || was == nil {
 		l.deltas = 0
-		return pack(own)
+		return pack(own) // a copy, since own is large
 	}
 	part := pack(delta.Append([]byte{stored.CoreDelta}, was, own))
-	l.spare, l.deltas = weak.Make(new(was[:0])), l.deltas+len(part)
+	l.deltas += len(part)
 	return part
 }
 
@@ -55,7 +55,7 @@ func pack(part []byte) []byte {
 	if len(part) <= recovery.LargePosition {
 		return part
 	}
-	packed, room := []byte{stored.Packed}, make([]byte, s2.MaxEncodedLen(min(len(part), packBlock)))
+	packed, room := append(make([]byte, 0, len(part)/3), stored.Packed), make([]byte, s2.MaxEncodedLen(min(len(part), packBlock)))
 	for block := range slices.Chunk(part, packBlock) {
 		packed = stored.AppendText(packed, s2.Encode(room, block))
 	}

@@ -27,22 +27,22 @@ func (r *reader) kind() string {
 // Leave implements savepoint.Carrier: the kind of the connector, and the task's position. What the lister
 // has found and the task has not taken is found again.
 func (r *reader) Leave() ([]byte, error) {
+	kind := stored.AppendText(nil, r.kind())
+	if in, ok := r.input.Of.(Regrouper); ok {
+		return r.appendFor02(kind, in)
+	}
 	at, err := r.appendPosition(nil, r.self.Parallel)
-	l, leaves := r.input.Of.(Leaver)
-	if in, regroups := r.input.Of.(Regrouper); (leaves || regroups) && err == nil {
+	if l, ok := r.input.Of.(Leaver); ok && err == nil {
 		left := table{positions: r.positions}
 		if err := left.decode(at, r.self.Parallel); err != nil {
 			return nil, err
 		}
-		for i := 0; leaves && i < len(left.all); i++ {
-			l.Leaving(left.all[i].at.Value) // nothing else has it
+		for _, p := range left.all {
+			l.Leaving(p.at.Value) // nothing else has it
 		}
-		if at = nil; regroups {
-			at = left.for02(in, int(r.self.Alias.Index), r.self.Parallel)
-		}
-		at, err = left.appendPosition(at, r.self.Parallel)
+		at, err = left.appendPosition(nil, r.self.Parallel)
 	}
-	return append(stored.AppendText(nil, r.kind()), at...), err
+	return append(kind, at...), err
 }
 
 var errUnlisted = errors.New("only some of its tasks had listed their partitions, so it is not known where the others begin: " +

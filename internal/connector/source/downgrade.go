@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
-	"slices"
 
 	"github.com/askback/askback/internal/eventtime"
 )
@@ -13,23 +12,28 @@ import (
 // partition in its task, and else it goes by the groups. A partition that then is in another task than
 // 0.2 would have given it is found anew, and read twice.
 
-// for02 gives a table that is left the groups of release 0.2. If that would not help, it returns what must
-// stand in front of the table.
-func (t *table) for02(in Regrouper, task, tasks int) []byte {
-	for _, p := range t.all {
-		p.group = in.GroupIn02(p.at.Value)
+// appendFor02 appends the table with the groups of release 0.2. If those would not help, a refusal precedes it.
+func (r *reader) appendFor02(dst []byte, in Regrouper) ([]byte, error) {
+	groups, moved := make([]string, len(r.all)), false
+	for i, p := range r.all {
+		groups[i], p.group = p.group, in.GroupIn02(p.at.Value)
+		moved = moved || owner(cmp.Or(p.group, p.name), r.self.Parallel) != r.self.Alias.Index
 	}
-	if slices.ContainsFunc(t.all, func(p *partition) bool { return owner(cmp.Or(p.group, p.name), tasks) != task }) {
-		return refusalBy02(tasks)
+	defer func() {
+		for i, p := range r.all {
+			p.group = groups[i]
+		}
+	}()
+	if moved {
+		dst = append(dst, refusalBy02(r.self.Parallel)...)
 	}
-	return nil
+	return r.appendPosition(dst, r.self.Parallel)
 }
 
 // refusalBy02 is a table that release 0.2 refuses. Its error quotes the position.
 func refusalBy02(tasks int) []byte {
 	const why = `"a later release has given the files to other tasks: let it go on with one task for this source, and then go back to this program"`
-	t := table{all: []*partition{{name: "*", encoded: []byte(why)}}}
-	t.clocks = eventtime.NewClocks()
+	t := table{all: []*partition{{name: "*", encoded: []byte(why)}}, clocks: eventtime.NewClocks()}
 	refusal, _ := t.appendPosition(nil, tasks) // it encodes nothing
 	return refusal
 }

@@ -95,7 +95,7 @@ type Sleeper interface {
 	WakeBy(wake func())
 }
 
-// A Regrouper is an input whose groups depend on where its tasks run.
+// A Regrouper is an input whose groups depend on where its tasks run. It is no Leaver.
 type Regrouper interface {
 	// Regroup returns the group of a partition that another plan has left.
 	Regroup(at any) string

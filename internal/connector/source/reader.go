@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"reflect"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -173,8 +174,10 @@ func (r *reader) beginWaiting() {
 			begun = append(begun, p)
 		}
 	}
-	for _, p := range begun {
-		r.begin(p)
+	for i, p := range begun {
+		if r.begin(p); i%64 == 63 {
+			runtime.Gosched() // else thousands of goroutines would have their stacks at once
+		}
 	}
 }
 
