@@ -29,7 +29,7 @@ const (
 	sayMovedAway = "the file that was %s has been moved out of sight, so lines after line %d are not read: add a pattern for its new place"
 	sayFleeting  = "%s was written and deleted before it could be read: keep it for longer, or leave it out with Exclude"
 	sayTaken     = "takes %s for the file that was %s, since it begins with the same text, and goes on after line %d"
-	sayDoubt     = "takes %s for the file that was %s, of which it had seen only what other files may begin with too: if that file was deleted, its lines are missing"
+	sayDoubt     = "takes %s for the file that was %s, of which it had seen only what other files may begin with too: if that file was deleted, its lines are missing, and others may come out of order"
 	sayAlike     = "%s begins with the same text as the file that was %s, and is read from its beginning as a new file: if it is a copy, its records are repeated"
 	sayChanged   = "%s has no longer all that it had, and is read from byte %d (%s)"
 	sayOrder     = "the numbers and the times of the rotated files of %s do not agree on their order: %s is read before %s"
@@ -96,9 +96,11 @@ func (r *follower) endHomeless(ctx context.Context) {
 
 // reportMove precedes the reading of a home. It tells what is not proven if that is not the original.
 func (r *follower) reportMove(ctx context.Context, file *followedFile, h home) {
+	little := file.Size < min(h.text.Size, telling) && file.Most == 0 // it may be no more than a banner
+	banners := file.Nth > 1 && file.Series == ""                      // it begins as the first file of its log did
 	switch {
 	case file.isIn(h.logFile):
-	case h.doubtful, h.live && file.Size < min(h.text.Size, telling) && file.Most == 0: // it may have been a banner
+	case h.doubtful, little && (banners || !h.packed && !h.truncated):
 		r.report(ctx, sayDoubt, h.path, r.path)
 	case h.truncated:
 		r.of.report(ctx, string(file.Log), sayTruncated, file.Log)

@@ -393,7 +393,7 @@ func (h *history) checkLog(l *modelLog, got []int) {
 			return named.MatchString(text) && isReport(text, formats...)
 		})
 	}
-	if !slices.IsSorted(got) && !(h.late && reported(0, sayLate, sayOrder)) {
+	if !slices.IsSorted(got) && !(h.late && reported(0, sayLate, sayOrder, sayDoubt)) {
 		h.t.Errorf("%s is out of order: %v", l.name, got)
 	}
 	times, seen := make([]int, len(l.lines)), map[int]bool{}
