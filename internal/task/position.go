@@ -17,13 +17,16 @@ import (
 // partitions, and few of them move. An increment then holds only a delta, behind stored.CoreDelta.
 type lastOwn struct {
 	own    []byte
-	spare  weak.Pointer[[]byte] // they take turns, so that a snapshot seldom leaves garbage
-	deltas int                  // bytes since the last full snapshot
+	spare  func() *[]byte // held weakly; they take turns, so that a snapshot seldom leaves garbage
+	deltas int            // bytes since the last full snapshot
 }
 
 // buffer returns room for the next own.
 func (l *lastOwn) buffer() []byte {
-	if b := l.spare.Value(); b != nil && cap(*b) > len(l.own) { // else it would grow by more than it needs
+	if l.spare == nil {
+		return nil
+	}
+	if b := l.spare(); b != nil && cap(*b) > len(l.own) { // else it would grow by more than it needs
 		return *b
 	}
 	return nil
@@ -37,7 +40,7 @@ func (d *snapshots) large(own []byte) bool {
 // next returns what a snapshot stores of own, which it keeps.
 func (l *lastOwn) next(own []byte, full bool) []byte {
 	was := l.own
-	if l.own, l.spare = own, weak.Make(new(was[:0])); full || was == nil {
+	if l.own, l.spare = own, weak.Make(new(was[:0])).Value; full || was == nil {
 		l.deltas = 0
 		return pack(own) // a copy, since own is large
 	}

@@ -30,7 +30,7 @@ type fetcher struct {
 	records  int         // since then, up to trickle
 	call     atomic.Int32
 	stopped  atomic.Bool
-	cancel   atomic.Pointer[context.CancelFunc] // of its goroutine; a repeatable run has none
+	cancel   atomic.Value // the *context.CancelFunc of its goroutine; a repeatable run has none
 
 	// For a Sleeper. Its goroutine ends when it has caught up, and rouse begins another.
 	sleep atomic.Int32
@@ -98,7 +98,7 @@ func (f *fetcher) live() {
 	})
 	alarm.Stop()
 	defer func() {
-		f.cancel.CompareAndSwap(&cancel, nil)
+		f.cancel.CompareAndSwap(&cancel, (*context.CancelFunc)(nil))
 		if cancel(); ended {
 			f.close()
 			r.others.Done()
@@ -121,7 +121,7 @@ func (f *fetcher) stop() {
 		return
 	}
 	f.stopped.Store(true)
-	if cancel := f.cancel.Load(); cancel != nil {
+	if cancel, _ := f.cancel.Load().(*context.CancelFunc); cancel != nil {
 		(*cancel)()
 	}
 	f.rouse()
