@@ -33,6 +33,7 @@ func compile(t *Topology, parallel map[string]int) *topology.Builder {
 		c.checkKept(n)
 		c.checkEmission(n)
 		c.checkInOrder(n)
+		c.checkTable(n)
 	}
 	if !slices.ContainsFunc(t.nodes, func(n *node) bool { return n.kind == source }) {
 		c.reject("", "has no source: begin with From")
@@ -145,7 +146,7 @@ func (c *compiler) connect(n *node) {
 	if i := slices.IndexFunc(n.outputs, func(o *output) bool { return o.dead || o.records }); i >= 0 && !c.t.reads(n.outputs[i]) {
 		c.reject(n.name, "no step reads its dead letters: read the stream that DeadLetters returns, or call Drop")
 	}
-	if n.assigns {
+	if n.assigns && n.rounds == nil {
 		c.checkPartitions(n)
 	}
 	if n.state.Expires && !n.clocked && n.hasEventTime() && n.behindPartitions() && timesByOutput(n.ports[0]) == nil {

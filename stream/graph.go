@@ -84,6 +84,10 @@ type node struct {
 	exact     bool          // it is an exactSink
 	mustTick  bool          // the writers were declared to be ticked
 	looksUp   bool
+
+	// Of the steps of tables; see table.go.
+	table  *operator.Declaration
+	rounds *sequencer
 }
 
 // A port is one input of a step. All edges into it carry the same type.
@@ -93,6 +97,7 @@ type port struct {
 	key   *operator.Keying // of a keyed port
 
 	running bool // its stream was declared Running
+	aside   bool // it has a table, whose rounds are not the step's event time
 }
 
 // An output is one typed output of a step.
@@ -198,17 +203,19 @@ func (n *node) edges(yield func(edge) bool) {
 // ancestors returns the steps before a step, each after those that it reads.
 func (n *node) ancestors() []*node { return upstream(n.ports, func(*node) bool { return false }) }
 
-// upstream is ancestors for some ports. It does not look beyond a step at which it stops.
+// upstream is ancestors for some ports. It does not look beyond a step at which it stops, nor aside.
 func upstream(ports []port, stops func(*node) bool) (all []*node) {
 	seen := map[*node]bool{}
 	var visit func(n *node)
 	visit = func(n *node) {
-		for e := range n.edges {
-			if from := e.from.node; !seen[from] {
-				if seen[from] = true; !stops(from) {
-					visit(from)
+		for _, p := range n.ports {
+			for _, e := range p.edges {
+				if from := e.from.node; !seen[from] && !p.aside {
+					if seen[from] = true; !stops(from) {
+						visit(from)
+					}
+					all = append(all, from)
 				}
-				all = append(all, from)
 			}
 		}
 	}

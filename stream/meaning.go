@@ -17,7 +17,7 @@ func (n *node) describe(s *operator.Step) {
 		s.Meaning.Aggregation = strings.Split(n.aggregation, ",")
 	}
 	for i, p := range n.ports {
-		if len(p.edges) == 0 {
+		if len(p.edges) == 0 || n.rounds != nil && (n.state.Kind != meaning.TableEnrich || p.aside) { // their keys are in their values
 			continue
 		}
 		from, keyed := p.edges[0].from, operator.KeyedPort{Port: i, Type: p.typ, Key: p.key}

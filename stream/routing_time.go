@@ -1,6 +1,10 @@
 package stream
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/askback/askback/internal/stored/meaning"
+)
 
 // planTime keeps event time going where it is assigned behind a steered edge: a task there may get no values.
 //
@@ -45,11 +49,14 @@ func (c *compiler) endsEarly(o *chain) bool {
 		return o.tick == 0
 	}
 	mixed := func(n *node) bool { return slices.ContainsFunc(c.of[n].inputs, c.of[n].untimed) }
+	if n := o.nodes[0]; n.rounds != nil && n.state.Kind != meaning.TableEnrich && n.state.Kind != "" {
+		return false // a sequencer does not pass that on
+	}
 	return !o.assigns() && (mixed(o.nodes[0]) || slices.ContainsFunc(o.nodes[0].ancestors(), mixed))
 }
 
 // untimed reports whether an input of the operator has no event time, while another one has.
 func (o *chain) untimed(in *channelIn) bool {
-	timed := func(in *channelIn) bool { return in.stream.from.node.emitsEventTime() }
-	return !timed(in) && !o.assigns() && slices.ContainsFunc(o.inputs, timed)
+	timed := func(in *channelIn) bool { return !in.aside() && in.stream.from.node.emitsEventTime() }
+	return in.aside() || !timed(in) && !o.assigns() && slices.ContainsFunc(o.inputs, timed)
 }

@@ -13,6 +13,9 @@ import (
 // A source of package connect may declare Drop or DeadLetters[[]byte] for the records that it cannot decode, that have no
 // valid time for AssignTime, or whose values cannot be sent.
 func From[T any](t *Topology, name string, from Source[T]) Stream[T] {
+	if d, is := from.(declarer); is {
+		return streamOf[T](declareStep(d.Declaration()))
+	}
 	n := t.add(name, source)
 	out := n.output(operator.TypeOf[T]())
 	if from == nil {

@@ -91,6 +91,7 @@ func writeStep(b *strings.Builder, s meaning.Step) {
 	writeSetting(b, "upper", int64(s.Upper))
 	writeSetting(b, "left", s.Left)
 	writeSetting(b, "right", s.Right)
+	writeSetting(b, "rows", s.Rows)
 	b.WriteByte('\n')
 }
 

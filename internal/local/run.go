@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -37,7 +38,7 @@ import (
 
 // Run implements askback.Run.
 func Run(ctx context.Context, t topology.Topology, c *Config) (*Report, error) {
-	r := &run{opt: c, linger: linger.New(), requests: make(chan *request), ending: make(chan struct{})}
+	r := &run{opt: c, deploy: rand.Uint64(), linger: linger.New(), requests: make(chan *request), ending: make(chan struct{})}
 	r.news, r.snapshotted = make(chan struct{}, 1), make(chan struct{})
 	r.source = inspect.Live(asked{r})
 	r.orders.Store(new(lifecycle.Orders))
@@ -95,6 +96,7 @@ type run struct {
 	strategy *strategies.Implementation
 	opt      *Config
 	zap      *zap.Logger // for the runtime, onto opt.Log
+	deploy   uint64      // random: a run cannot know whether its functions are those of the last one
 
 	server    *embed.Server
 	nats      *natschan.Transport
@@ -335,6 +337,7 @@ func (r *run) options(t *topology.Task) executor.Options {
 			OnLatency: r.opt.OnLatency,
 			Strategy:  r.strategy.New,
 			Orders:    r.orders.Load, Start: r.start, ReadOnly: r.opt.NoOutput,
+			Deploy: func() uint64 { return r.deploy },
 		},
 		Transport:  r.transport,
 		Linger:     r.linger,

@@ -51,6 +51,14 @@ type Part struct {
 	// Sample gives that step the time of a value that another task has got.
 	Sample func(at int64)
 
+	// Withholds reports whether a watermark, which Advance has had, goes no further.
+	Withholds func(at int64) bool
+	// These count for an operator's first step; see marks.go.
+	Mark    func(port, channel int, at int64)
+	Busy    func() bool
+	Loading func() bool
+
+	Missed   func() uint64 // how many values found no row of a table
 	Late     func() uint64 // how many values came too late
 	Open     func() int    // how many windows are open
 	Assigned func() *eventtime.Assigned

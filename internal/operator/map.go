@@ -3,6 +3,7 @@ package operator
 import (
 	"reflect"
 
+	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/keyed"
 	"github.com/askback/askback/state"
 )
@@ -18,6 +19,11 @@ type Map struct {
 func OpenMap(ctx state.Opener, name string, t reflect.Type) (*Map, error) {
 	m, err := (*keyed.Store)(ctx.State()).Open(name, reflect.TypeFor[string](), t)
 	return &Map{(*state.Map[string, value])(m), t}, err
+}
+
+// AsSent returns a type with the memory of t, under which state keeps all that a tuple would bring of a value.
+func AsSent(t reflect.Type) reflect.Type {
+	return reflect.StructOf([]reflect.StructField{{Name: "Sent", Type: reflect.TypeFor[codec.Sent]()}, {Name: "Value", Type: t}})
 }
 
 // Find returns the value of a key, for reading; nil if there is none.

@@ -43,6 +43,8 @@ func (x *Instance) advanceSteps(steps []*step, at time.Time) {
 			p.Advance(at.UnixNano())
 		}
 		switch {
+		case p.Withholds != nil && p.Withholds(at.UnixNano()):
+			return
 		case !over || x.err != nil:
 		case p.Over != nil:
 			p.Over()

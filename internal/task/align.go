@@ -1,6 +1,8 @@
 package task
 
 import (
+	"slices"
+
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/topology"
 )
@@ -29,21 +31,28 @@ func (c *clock) lagging() int {
 
 // align takes note of the turn of an input that is ahead.
 func (c *clock) align(in recovery.Input) {
-	if c.cfg.Plan.MaxDrift > 0 && len(c.cfg.Task.In) > 1 && c.ahead(int(in)) {
+	if len(c.cfg.Task.In) > 1 && c.ahead(int(in)) {
 		c.holdUntil = c.now + holdFor
 		c.counters.Aligned++
 	}
 }
 
-// ahead reports whether an input has come too far ahead of another, which has other sources.
+// ahead reports whether an input has come too far ahead of another, which has other sources. A stream
+// is ahead of a table that is not loaded yet.
 func (c *clock) ahead(in int) bool {
-	if !c.eventTime.ahead(in, int64(c.cfg.Plan.MaxDrift)) {
+	var awaited int
+	switch x, inputs := c.op.typed, c.cfg.Task.In; {
+	case x != nil && x.Loading():
+		awaited = slices.IndexFunc(inputs, func(ch *topology.Channel) bool { return !x.OfFirstPort(ch.ID) })
+	case c.cfg.Plan.MaxDrift > 0 && c.eventTime.ahead(in, int64(c.cfg.Plan.MaxDrift)):
+		awaited = c.eventTime.least()
+	default:
 		return false
 	}
 	if c.origins == nil {
 		c.origins = origins(c.cfg.Task)
 	}
-	return c.origins[c.eventTime.least()] != c.origins[in]
+	return c.origins[awaited] != c.origins[in]
 }
 
 // origins returns a number for each input of a task, which those have in common that have a task before them in common.

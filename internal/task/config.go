@@ -39,6 +39,9 @@ type Config struct {
 	// OnWarning is told what a step runs with, but hardly as its author means it to. Default: Log has it.
 	OnWarning func(step, text string)
 
+	// Deploy returns a number that is the same for all tasks, and changes when their functions may have. Default: 0.
+	Deploy func() uint64
+
 	// Rules are those of the topology's log. Default: the latest.
 	Rules rules.Rules
 	// Rested is an incarnation of the task that a drain has ended, and that reported Core.Rests; 0: none is known.

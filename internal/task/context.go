@@ -58,6 +58,13 @@ func (x *taskContext) Now() time.Time {
 
 func (x *taskContext) Rand() uint64 { return x.recorded(recovery.DeterminantRand, x.cfg.Rand()) }
 
+func (x *taskContext) Deploy() (deploy uint64) {
+	if x.cfg.Deploy != nil {
+		deploy = x.cfg.Deploy()
+	}
+	return x.recorded(recovery.DeterminantRand, deploy)
+}
+
 func (x *taskContext) Restored() bool { return x.snapshots.chain > 0 || x.cfg.Start != nil }
 
 func (x *taskContext) Muted() bool { return x.cfg.ReadOnly && !x.cfg.Replay }

@@ -158,6 +158,12 @@ func (l *landing) sendOn(r *inflight.Route, timed bool) (err error) {
 		})
 	}
 	for _, p := range l.cargo.Of(r) {
+		switch first := p.Flight.Fields[:min(1, len(p.Flight.Fields))]; { // a plan's tables begin with a round of its own
+		case slices.Contains(first, operator.ItemField):
+			continue
+		case slices.Contains(first, operator.RecordField):
+			timed = false
+		}
 		if timed && p.Watermark > now && eventtime.Moment(p.Watermark).Known() {
 			if now = p.Watermark; out != nil {
 				out.putMark(tuple.AppendWatermark(nil, now))

@@ -155,11 +155,8 @@ func (c *Core) machineConfig(inc msgid.Incarnation) recovery.Config {
 	m.Spout = t.Operator.Spout != nil
 	m.LogAhead, m.MaxLinger = t.Operator.LogAhead && !c.cfg.Replay, recovery.Tick(c.cfg.Plan.MaxLinger.Milliseconds())
 	m.Timers = t.Operator.TimedUnder(int(c.cfg.Rules))
-	if c.cfg.Plan.MaxDrift > 0 && len(t.In) > 1 {
-		m.Held = c.clock.held
-	}
 	if len(t.In) > 1 {
-		m.Lagging = c.clock.lagging
+		m.Held, m.Lagging = c.clock.held, c.clock.lagging
 	}
 	m.Pessimism = recovery.Pessimism(t.Operator.Pessimism)
 	if m.Pessimism != recovery.Optimistic { // an operator that makes outside calls is

@@ -301,6 +301,9 @@ func (t *eventTime) decode(b []byte) (rest []byte, err error) {
 // operator processes that, and passes it on. For one that does not know event time the task does.
 func (c *clock) watermark(at int64) {
 	t := &c.eventTime
+	if x := c.op.typed; x != nil && x.TakesMarks() && !c.handled("watermark", x.HandleMark(c.ctx, c.cfg.Task.In[c.work.Input].ID, at, c.outputs.main)) {
+		return
+	}
 	last := at >= overTime && c.cfg.Task.Operator.CloseIdle && !t.allIdle()
 	if t.raise(len(c.cfg.Task.In), c.work.Input, at) {
 		c.advance()

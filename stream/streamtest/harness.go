@@ -39,6 +39,7 @@ type Harness struct {
 	net            *memchan.Transport
 	log            *memlog.Log
 	chance         *rand.Rand
+	deploy         uint64 // see task.Config
 
 	epoch   time.Time // the clock's time at the start
 	now     time.Time
@@ -278,7 +279,7 @@ func (h *Harness) KillAt(step int, names ...string) {
 }
 
 // Restart ends all tasks, as a crash of the process does, and restores them from their logs. A failed topology continues at
-// the value that it failed on: repair the cause first.
+// the value that it failed on: repair the cause first. Derived tables are computed anew, as at each start of a program.
 func (h *Harness) Restart() {
 	h.t.Helper()
 	h.Start()
@@ -290,6 +291,7 @@ func (h *Harness) Restart() {
 		s.failures, s.restartAt = 0, time.Time{}
 	}
 	h.err = nil
+	h.deploy++
 }
 
 // Dead returns how many tuples these operators have given up as dead letters; without names, those of all operators. A

@@ -4,12 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
 	"go.uber.org/zap"
 
+	"github.com/askback/askback/internal/base/build"
 	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/cluster"
@@ -23,6 +26,7 @@ import (
 	"github.com/askback/askback/internal/task/migrate"
 	"github.com/askback/askback/internal/task/unsaved"
 	"github.com/askback/askback/msgid"
+	"github.com/askback/askback/tuple"
 )
 
 // A member is one task that the worker runs.
@@ -84,12 +88,17 @@ func (w *worker) settings() recovery.Config {
 	return c
 }
 
+// deploy is task.Config.Deploy. All workers of a topology have the same program and arguments.
+var deploy = sync.OnceValue(func() uint64 {
+	return tuple.Hash(fmt.Appendf(nil, "%s %q", build.Program(), os.Args[1:]))
+})
+
 func (w *worker) options(alias msgid.Alias) executor.Options {
 	t := w.plan.Task(alias)
 	o := executor.Options{
 		Config: task.Config{
 			Plan: w.plan, Task: t, Job: w.launch.Job, History: w.launch.History, Settings: w.settings(), FrameSize: w.launch.Spec.FrameSize,
-			LogRoom:    w.limitOfLog,
+			LogRoom: w.limitOfLog, Deploy: deploy,
 			MaxPayload: w.transport.MaxPayload(), Log: w.log.Logger, Strategy: w.strategy.New,
 			Local:  func(other msgid.Alias) bool { return (*w.local.Load())[other] },
 			Orders: w.orders.Load, Rules: w.rulesOf(w.core.Assignment()),

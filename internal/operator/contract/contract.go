@@ -20,6 +20,8 @@ type Task interface {
 	EventTime() eventtime.Moment
 	// Watermarks returns the least and the newest watermark of the task's inputs.
 	Watermarks() eventtime.Watermarks
+	// Deploy returns a number that changes when the program may have. It is a determinant.
+	Deploy() uint64
 	// Steer is called in Prepare, for the edge from one of the task's streams to an operator.
 	Steer(stream, to string, by *lane.Steering)
 }
@@ -38,6 +40,7 @@ type NoTask struct{}
 func (NoTask) Restored() bool                       { return false }
 func (NoTask) Muted() bool                          { return false }
 func (NoTask) Adopted(string) bool                  { return false }
+func (NoTask) Deploy() uint64                       { return 0 }
 func (NoTask) LargeState() int                      { return 0 }
 func (NoTask) EventTime() eventtime.Moment          { return eventtime.None }
 func (NoTask) Steer(string, string, *lane.Steering) {}

@@ -2,9 +2,7 @@ package order
 
 import (
 	"encoding/binary"
-	"reflect"
 
-	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/timeline"
 	"github.com/askback/askback/state"
@@ -30,7 +28,7 @@ const rankShift = 52
 
 // OpenHold opens a hold by a name that is unique within the step.
 func OpenHold(x operator.Host, ctx state.Opener, name string, t *operator.Type) (*Hold, error) {
-	values, err := operator.OpenMap(ctx, name, asSent(t.Type))
+	values, err := operator.OpenMap(ctx, name, operator.AsSent(t.Type))
 	if err != nil {
 		return nil, err
 	}
@@ -116,15 +114,10 @@ func dueOf(key string) timeline.Item {
 	return timeline.Item{At: int64(binary.BigEndian.Uint64([]byte(key[:8]))), Number: binary.BigEndian.Uint64([]byte(key[8:]))}
 }
 
-// asSent returns a type with the memory of t, under which state keeps all that a tuple would bring of a value.
-func asSent(t reflect.Type) reflect.Type {
-	return reflect.StructOf([]reflect.StructField{{Name: "Sent", Type: reflect.TypeFor[codec.Sent]()}, {Name: "Value", Type: t}})
-}
-
 // Table exports the values, in the order of their arrival, each with its serial, its time and its rank. Key is nil unless
 // they come by key. A value never changes, so none is imported twice.
 func (h *Hold) Table(x operator.Host, name string, key *operator.Keying) operator.Table {
-	t := operator.Table{Name: name, Scope: operator.OfTask, Type: asSent(h.typ.Type), Notes: 3, Identity: 1, Rows: h.values.Rows()}
+	t := operator.Table{Name: name, Scope: operator.OfTask, Type: operator.AsSent(h.typ.Type), Notes: 3, Identity: 1, Rows: h.values.Rows()}
 	text := func(operator.Ref) []byte { return nil }
 	if key != nil {
 		t.Scope, text = operator.OfKey, key.Keyer().Text

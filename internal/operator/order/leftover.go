@@ -16,7 +16,7 @@ func Leftover(t *operator.Type, to func(operator.Ref)) (_ *operator.Table, relea
 		value operator.Ref
 	}
 	values := map[int64]held{}
-	table := &operator.Table{Name: savepoint.Held, Type: asSent(t.Type), Notes: 3, Identity: 1,
+	table := &operator.Table{Name: savepoint.Held, Type: operator.AsSent(t.Type), Notes: 3, Identity: 1,
 		Import: func(_ []byte, v operator.Ref, notes []int64) {
 			h := held{[]int64{notes[1], notes[2], notes[0]}, t.Make()}
 			t.Set(h.value, v)

@@ -59,6 +59,9 @@ type Step struct {
 
 	Lower, Upper time.Duration // the bounds of a Join that has no Size
 	Left, Right  bool          // a Join emits values of that side without a partner
+
+	// Rows is what the bytes in the state of a table's step depend on. A savepoint has no such bytes.
+	Rows string `json:"-"`
 }
 
 // A Kind is a kind of state. The texts are hashed: never change one.
@@ -85,4 +88,12 @@ const (
 
 	Sort        Kind = "sort"
 	Deduplicate Kind = "deduplicate"
+
+	Rounds      Kind = "rounds"
+	BaseTable   Kind = "table"
+	TableJoin   Kind = "table-join"
+	TableGroup  Kind = "table-group"
+	TableTop    Kind = "table-top"
+	TableEnrich Kind = "table-enrich"
+	TableOutput Kind = "table-output"
 )

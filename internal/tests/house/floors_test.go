@@ -53,10 +53,10 @@ var house = []string{
 	"internal/operator/combine", "internal/operator/expiry",
 	"internal/operator/order", "internal/operator/fold", "internal/operator/window",
 	"internal/operator/session", "internal/operator/join", "internal/operator/process",
-	"internal/operator/lookup",
+	"internal/operator/lookup", "internal/operator/bag", "internal/operator/relation",
 
 	// What a program declares a topology with.
-	"topology", "stream", "format/internal/csv", "format", "format/internal", "format/avro", "format/protobuf", "internal/connector/source", "connect",
+	"topology", "stream", "table", "format/internal/csv", "format", "format/internal", "format/avro", "format/protobuf", "internal/connector/source", "connect",
 
 	// Channels and logs.
 	"channel", "internal/transport/pieces", "internal/transport", "internal/checkpoint", "internal/checkpoint/logfile",

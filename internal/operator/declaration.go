@@ -1,0 +1,67 @@
+package operator
+
+import (
+	"time"
+
+	"github.com/askback/askback/internal/stored/meaning"
+)
+
+// A Declaration is a step of package table. That package gives it to stream.From as a Source,
+// since the graph of a topology is private to package stream.
+type Declaration struct {
+	Name     string
+	Inputs   []DeclaredInput
+	Output   *Type
+	Make     func(Host) *Part
+	Problems []string // why it is rejected
+
+	Kind      meaning.Kind // "": it keeps no state
+	Rows      string       // see meaning.Step
+	Semantics string
+	// When returns the func(T) time.Time of the output. It is given that of the first input, or nil. It may be nil.
+	When func(input any) any
+
+	Feed *Feed  // it makes the edits of base tables
+	Base uint32 // of a base table, whose input is a feed: its id there
+}
+
+// The first fields of the tuples of tables; see package relation.
+const RecordField, ItemField = "table-key", "round-key"
+
+// A DeclaredInput is one port of a Declaration.
+type DeclaredInput struct {
+	From   any // a stream.Stream, or a stream.Keyed
+	Type   *Type
+	Key    *Keying // routes a Stream
+	Global bool
+	Table  bool  // it has rounds
+	Feed   *Feed // of a base table
+}
+
+// A Feed is one input of a sequencer: the step that closes the rounds of all tables that meet.
+type Feed struct {
+	Name         string
+	Transactions bool // it says when they end
+	Marked       bool // it does so by values, so these must come in order
+	Complete     bool // see table.Log
+
+	// Of the sequencer, if this is its first feed.
+	Sequencer string
+	Records   *Type
+	Sequence  func(x Host, name string, feeds []Feed, bases []Base) *Part
+}
+
+// Tick returns the interval on which the feed needs its sequencer ticked: to close rounds without
+// transactions, and else to notice a deploy while no commit comes.
+func (f Feed) Tick() time.Duration {
+	if f.Transactions {
+		return time.Second
+	}
+	return 25 * time.Millisecond
+}
+
+// A Base is one output of a sequencer.
+type Base struct {
+	Feed, Tasks int
+	ID          uint32
+}

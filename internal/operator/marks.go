@@ -1,0 +1,48 @@
+package operator
+
+import (
+	"context"
+	"slices"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/operator/contract"
+	"github.com/askback/askback/msgid"
+)
+
+// HandleMark gives the first step a watermark of one channel, or its end, whatever that does to the
+// task's event time. The step has a Mark.
+func (x *Instance) HandleMark(ctx context.Context, ch msgid.Channel, at int64, out bolt.Emitter) error {
+	x.begin(ctx, out)
+	x.at = &place{step: x.steps[0].Name}
+	x.steps[0].Mark(x.port(ch), int(ch.Source.Index), at)
+	return x.err
+}
+
+// TakesMarks reports whether HandleMark may be called.
+func (x *Instance) TakesMarks() bool { return x.steps[0].Mark != nil }
+
+func (x *Instance) port(ch msgid.Channel) int {
+	return x.op.Inputs[x.op.input(ch.Source.Operator, ch.Stream)].Targets[0].Port
+}
+
+// Busy reports whether the task must not tell its targets that it is idle.
+func (x *Instance) Busy() bool { return x.steps[0].Busy != nil && x.steps[0].Busy() }
+
+// Loading reports whether the values of the first port had better wait for those of the others.
+func (x *Instance) Loading() bool { return x.steps[0].Loading != nil && x.steps[0].Loading() }
+
+// OfFirstPort reports whether a channel leads to that.
+func (x *Instance) OfFirstPort(ch msgid.Channel) bool { return x.port(ch) == 0 }
+
+// Channels returns how many lead to a port of the first step.
+func (h Host) Channels(port int) (n int) {
+	for _, in := range h.x.op.Inputs {
+		if slices.ContainsFunc(in.Targets, func(t Target) bool { return t.Step == 0 && t.Port == port }) {
+			n += in.Tasks
+		}
+	}
+	return n
+}
+
+// Deploy returns a number that changes when the user's functions may have. Each reading is logged.
+func (h Host) Deploy() uint64 { return contract.TaskOf(h.x.task).Deploy() }

@@ -1,0 +1,164 @@
+package relation
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"strings"
+	"unsafe"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/operator/timeline"
+	"github.com/askback/askback/state"
+)
+
+// A Base describes a table of puts and deletes.
+type Base struct {
+	Name string
+	Types
+	Complete bool             // its feed begins it with a clear
+	Key      *operator.Keying // of a row; nil if rows do not have their keys
+}
+
+// A base is one task of a Base. It has one input channel, so it meets each watermark at its place among the edits.
+type base struct {
+	Base
+	x    operator.Host
+	out  outlet
+	form *codec.Whole
+	rows *operator.Map
+	kept *state.Map[string, int64]
+	read operator.Ref
+}
+
+// The keys of what steps keep beside their rows.
+const (
+	keyGeneration = "generation"
+	keyBegun      = "begun"
+)
+
+// Part returns the part of one task.
+func (b Base) Part(x operator.Host) *operator.Part {
+	s := &base{Base: b, x: x, out: newOutlet(x, b.Types), read: b.Row.Make()}
+	s.form, _ = codec.WholeFor(operator.AsSent(b.Row.Type))
+	return &operator.Part{Ports: []operator.Push{{At: s.take}}, Prepare: s.prepare, Advance: s.advance}
+}
+
+func (s *base) prepare(ctx bolt.Context) error {
+	var err1, err2 error
+	s.rows, err1 = operator.OpenMap(ctx, "rows", operator.AsSent(s.Row.Type))
+	s.kept, err2 = state.Open[string, int64](ctx, "clock")
+	if err := errors.Join(err1, err2); err != nil {
+		return err
+	}
+	begun := func() int64 { return number(s.kept, keyBegun, 0) }
+	s.x.Exports(s.rows.ByKey("rows"), operator.Number(keyBegun, begun, func(n int64) { s.kept.Put(keyBegun, max(n, begun())) }))
+	return nil
+}
+
+// number returns that of a key, or another if there is none.
+func number(in *state.Map[string, int64], key string, none int64) int64 {
+	if n, ok := in.Get(key); ok {
+		return n
+	}
+	return none
+}
+
+func (s *base) take(v operator.Ref) {
+	r := operator.As[Record](v)
+	if r.Op == opClear {
+		s.clear(r)
+		return
+	}
+	old := s.rows.Find(r.Key)
+	if r.Op == opPut {
+		if err := s.decode(r, old); err != nil {
+			s.x.Fail(bolt.Permanent(fmt.Errorf("table %q: %w", s.Name, err)))
+			return
+		}
+	}
+	emits := s.emits()
+	if old != nil && emits {
+		s.emit(old, -1, r.Round)
+	}
+	if r.Op == opDelete {
+		s.rows.Delete(operator.View(r.Key))
+		return
+	}
+	if s.Row.Set(s.rows.At(r.Key), s.read); emits {
+		s.emit(s.read, 1, r.Round)
+	}
+}
+
+// emits reports whether the task has had its first watermark, at which it emits all rows.
+func (s *base) emits() bool { return number(s.kept, keyGeneration, noGeneration) != noGeneration }
+
+func (s *base) emit(row operator.Ref, n, round int64) {
+	s.Row.Set(s.out.row, row)
+	s.out.emit(n, round)
+}
+
+// decode reads the row of a put.
+func (s *base) decode(r *Record, old operator.Ref) error {
+	row := valueAt(s.Row.Type, s.read)
+	row.SetZero()
+	if err := s.form.Decode(r.Row, unsafe.Pointer(s.read)); err != nil || len(r.Keep) == 0 {
+		return err
+	}
+	if old == nil {
+		return s.patchAbsent(r)
+	}
+	for name := range strings.SplitSeq(operator.View(r.Keep), ",") {
+		f, ok := s.Row.FieldByName(name)
+		if !ok || !f.IsExported() {
+			return fmt.Errorf("a patch keeps the field %q, which %v does not have", name, s.Row.Type)
+		}
+		row.FieldByIndex(f.Index).Set(valueAt(s.Row.Type, old).FieldByIndex(f.Index))
+	}
+	return nil
+}
+
+func (s *base) patchAbsent(r *Record) error {
+	return fmt.Errorf("a patch keeps the fields %s of a row that is not there: %.200s", r.Keep, fmt.Sprintf("%+v", valueAt(s.Row.Type, s.read)))
+}
+
+func (s *base) clear(r *Record) {
+	if _, tasks := s.x.Place(); int64(tasks) != r.Tasks {
+		s.x.Fail(bolt.Permanent(fmt.Errorf("table %q was being emptied when its state was saved: keep its %d tasks for this start, and rescale it later", s.Name, r.Tasks)))
+		return
+	}
+	s.kept.Put(keyBegun, 1)
+	emits := s.emits()
+	for row := s.rows.Rows().From(0); row.Value != nil && !s.x.Failed(); row = s.rows.Rows().From(row.Number + 1) {
+		s.Row.Set(s.read, operator.Ref(row.Value))
+		if s.rows.Delete(row.Text); emits {
+			s.emit(s.read, -1, r.Round)
+		}
+	}
+}
+
+func (s *base) advance(now int64) {
+	if now == timeline.End || generation(now) == number(s.kept, keyGeneration, noGeneration) {
+		return
+	}
+	if s.Complete && number(s.kept, keyBegun, 0) == 0 {
+		s.x.Fail(bolt.Permanent(fmt.Errorf("table %q began empty after its source had sent its rows: "+
+			"keep the table's name and state, or have the source send them again by giving its position up with --drop-state", s.Name)))
+		return
+	}
+	s.kept.Put(keyGeneration, generation(now))
+	var keyer *operator.Keyer
+	if s.Key != nil {
+		keyer = s.Key.Keyer()
+	}
+	for row := s.rows.Rows().From(0); row.Value != nil && !s.x.Failed(); row = s.rows.Rows().From(row.Number + 1) {
+		if keyer != nil && !bytes.Equal(keyer.Text(operator.Ref(row.Value)), row.Key()) {
+			s.x.Fail(bolt.Permanent(fmt.Errorf("table %q has stored a row under another key than its function gives now: "+
+				"take the earlier function, or give the rows up with --drop-state %[1]s", s.Name)))
+			return
+		}
+		s.emit(operator.Ref(row.Value), 1, now)
+	}
+}

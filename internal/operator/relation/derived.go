@@ -1,0 +1,249 @@
+package relation
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/operator/bag"
+	"github.com/askback/askback/internal/operator/timeline"
+	"github.com/askback/askback/state"
+)
+
+// An Item is a change on its way to a derived step. Package task knows it by its first field.
+type Item struct {
+	Key      []byte `askback:"round-key"`
+	Data     []byte
+	N, Round int64
+}
+
+// An Itemizer appends the key and the data of a row. It returns no data for a row that does not count.
+type Itemizer func(key, data []byte, row operator.Ref) (_, _ []byte, _ error)
+
+// Itemize returns the part that turns changes into items.
+func Itemize(x operator.Host, rows Types, of Itemizer) *operator.Part {
+	var key, data []byte
+	item, next := new(Item), x.Output(0).At
+	return &operator.Part{Ports: []operator.Push{{At: func(v operator.Ref) {
+		var err error
+		if key, data, err = of(key[:0], data[:0], RowOf(v)); err != nil {
+			x.FailFor(err, rows.Row, RowOf(v))
+		} else if len(data) > 0 {
+			head := operator.As[Head](v)
+			*item = Item{key, data, head.N, head.Round}
+			next(operator.RefTo(item))
+		}
+	}}}}
+}
+
+// A kernel is what one kind of derived step does with a round.
+type kernel interface {
+	open(bolt.Context) error
+	// apply takes all changes of a round. First tells that they are the first of their generation.
+	apply(c *changes, first bool) error
+}
+
+// A derived is one task of a step that holds its input until the round is closed. It keeps each round
+// as a bag, in which opposite changes cancel, and those of a key are together.
+type derived struct {
+	name   string
+	x      operator.Host
+	kernel kernel
+	waits  bool // it applies no round under another deploy than that of its generation
+
+	held     *bag.Bags // by round; the bag of no key lists the rounds
+	kept     *state.Map[string, int64]
+	listed   int64 // a round that is in the list
+	stamp    [8]byte
+	item     []byte
+	rounds   bag.Cursor
+	changes  changes
+	withheld bool // the last watermark
+}
+
+const (
+	keyDeploy = "deploy"
+	keyBroken = "broken"
+)
+
+// The sizes of leaves. Most held ones are gone before a snapshot would store them.
+const heldLeaf, storedLeaf = 1024, 640
+
+// leaf makes leaves tiny where tests have lowered the size of large state, so that trees are deep.
+func leaf(x operator.Host, size int) int { return min(size, max(64, x.Few())) }
+
+// part returns the step's part. All ports take items.
+func (d *derived) part(ports int) *operator.Part {
+	p := &operator.Part{Prepare: d.prepare, Withholds: func(int64) bool { return d.withheld }}
+	p.Advance = func(now int64) { d.advance(now, d.x.Newest()) }
+	for range ports {
+		p.Ports = append(p.Ports, operator.Push{At: d.take})
+	}
+	return p
+}
+
+func (d *derived) prepare(ctx bolt.Context) error {
+	var err1, err2 error
+	d.held, err1 = bag.Open(ctx, "rounds", leaf(d.x, heldLeaf))
+	d.kept, err2 = state.Open[string, int64](ctx, "clock")
+	return errors.Join(err1, err2, d.kernel.open(ctx))
+}
+
+func (d *derived) text(round int64) []byte {
+	binary.BigEndian.PutUint64(d.stamp[:], uint64(round))
+	return d.stamp[:]
+}
+
+func (d *derived) take(v operator.Ref) {
+	it := operator.As[Item](v)
+	round := d.text(it.Round)
+	if it.Round != d.listed && d.held.Weight(nil, round) == 0 {
+		d.held.Add(nil, round, 1)
+	}
+	d.listed, d.item = it.Round, append(appendKey(d.item[:0], it.Key), it.Data...)
+	d.held.Add(round, d.item, it.N)
+}
+
+func appendKey(dst, key []byte) []byte {
+	return append(binary.AppendUvarint(dst, uint64(len(key))), key...)
+}
+
+// loaded reports whether the task has had the first round of a generation.
+func (d *derived) loaded() bool { return number(d.kept, keyGeneration, noGeneration) != noGeneration }
+
+// advance applies the rounds that the least watermark of the inputs closes.
+func (d *derived) advance(now, newest int64) {
+	ended := now == timeline.End
+	if ended {
+		now = newest
+	}
+	gen := generation(now)
+	if d.withheld = gen != generation(newest); d.withheld || now == timeline.Min {
+		return
+	}
+	first := gen != number(d.kept, keyGeneration, noGeneration)
+	if first {
+		d.kept.Put(keyGeneration, gen)
+		d.kept.Put(keyDeploy, int64(d.x.Deploy()))
+		d.kept.Delete(keyBroken)
+	}
+	for round := d.next(now); round != 0 && !d.x.Failed(); round = d.next(now) {
+		if d.waits && !first && !ended && d.redeployed() { // the next generation has the result of these rounds
+			d.withheld = true
+			return
+		}
+		if generation(round) == gen {
+			d.apply(round, first)
+			first = false
+		}
+		d.held.Clear(d.text(round))
+		d.held.Add(nil, d.text(round), -1)
+	}
+	if first {
+		d.apply(now, true)
+	}
+	if d.withheld = number(d.kept, keyBroken, 0) != 0; d.withheld && ended {
+		d.x.Fail(bolt.Permanent(fmt.Errorf("step %q: its input has ended, and the last changes do not fit what the earlier program has computed: "+
+			"let that program finish", d.name)))
+	}
+}
+
+// next returns the first round that is held and closed; 0 if there is none.
+func (d *derived) next(now int64) int64 {
+	if d.rounds.First(d.held, nil); d.rounds.Valid() {
+		if round := int64(binary.BigEndian.Uint64(d.rounds.Item)); round <= now {
+			return round
+		}
+	}
+	return 0
+}
+
+func (d *derived) redeployed() bool { return int64(d.x.Deploy()) != number(d.kept, keyDeploy, 0) }
+
+// apply has the kernel take a round. If another program fails with it, the step waits for the next generation.
+func (d *derived) apply(round int64, first bool) {
+	if number(d.kept, keyBroken, 0) != 0 {
+		return
+	}
+	c := &d.changes
+	c.round, c.held = round, d.held
+	binary.BigEndian.PutUint64(c.stamp[:], uint64(round))
+	c.rewind()
+	switch err := d.kernel.apply(c, first); {
+	case err == nil || d.x.Failed():
+	case d.redeployed():
+		d.kept.Put(keyBroken, 1)
+	default:
+		d.x.Fail(bolt.Permanent(fmt.Errorf("step %q: %w", d.name, err)))
+	}
+}
+
+// errRetracted returns the error for a change that leaves a row with a weight below zero.
+func errRetracted(row string) error {
+	return fmt.Errorf("%s is taken away, and was never added: a function before the step gives other results for the same row. "+
+		"Make it deterministic; the next deploy computes the table anew", row)
+}
+
+// changes are the net changes of a round, in the order of their keys and data. They are read key by key.
+type changes struct {
+	round int64
+	key   []byte
+	data  []byte
+	n     int64
+
+	held     *bag.Bags
+	stamp    [8]byte
+	at, from bag.Cursor // from is at the first change of the key
+	prefix   []byte     // of the key's items; nil before the first key
+	probe    bag.Cursor
+	sought   []byte
+}
+
+// rewind goes to before the first key.
+func (c *changes) rewind() {
+	c.at.First(c.held, c.stamp[:])
+	c.prefix = nil
+}
+
+// nextKey goes to before the first change of the next key, and reports whether there is one.
+func (c *changes) nextKey() bool {
+	for c.prefix != nil && c.next() { // those that the kernel has not read
+	}
+	if !c.at.Valid() {
+		return false
+	}
+	size, width := binary.Uvarint(c.at.Item)
+	c.prefix = c.at.Item[:width+int(size)]
+	c.key = c.prefix[width:]
+	c.from.Set(&c.at)
+	return true
+}
+
+// next goes to the next change of the key, and reports whether there is one.
+func (c *changes) next() bool {
+	data, ok := bytes.CutPrefix(c.at.Item, c.prefix)
+	if ok {
+		c.data, c.n = data, c.at.Weight
+		c.at.Next()
+	}
+	return ok
+}
+
+// again goes to before the first change of the key.
+func (c *changes) again() { c.at.Set(&c.from) }
+
+// has reports whether a key has a change.
+func (c *changes) has(key []byte) bool {
+	c.sought = appendKey(c.sought[:0], key)
+	c.probe.Seek(c.held, c.stamp[:], c.sought)
+	return bytes.HasPrefix(c.probe.Item, c.sought)
+}
+
+// tagged sets dst to the name of one of a key's bags.
+func tagged(dst *[]byte, key []byte, tag byte) []byte {
+	*dst = append(append((*dst)[:0], key...), tag)
+	return *dst
+}

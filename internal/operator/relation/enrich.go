@@ -1,0 +1,150 @@
+package relation
+
+import (
+	"errors"
+	"strconv"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/operator/bag"
+	"github.com/askback/askback/internal/operator/order"
+	"github.com/askback/askback/internal/operator/timeline"
+)
+
+// An Enrich describes the join of a stream, the left side, to the latest rows of a table. Its event
+// time is the stream's. The watermarks of the table reach it as marks.
+type Enrich struct {
+	Name  string
+	Sides [2]Side
+	Pairs *operator.Type
+	Pair  func(pair, left, right operator.Ref)
+}
+
+// An enriching is one task of an Enrich.
+type enriching struct {
+	Enrich
+	table   derived
+	x       operator.Host
+	keyer   *operator.Keyer
+	rows    *coder
+	bags    *bag.Bags
+	waiting *order.Hold // the values that came before the table was loaded
+	marks   []string    // the keys of the watermarks of the table's channels
+	found   bag.Cursor
+
+	row, pair operator.Ref
+	next      func(operator.Ref)
+}
+
+const (
+	tablePort   = 1
+	keyWithheld = "withheld"
+	keyMissed   = "missed"
+)
+
+// Part returns the part of one task.
+func (e Enrich) Part(x operator.Host) *operator.Part {
+	row := e.Sides[1].Row
+	s := &enriching{Enrich: e, x: x, keyer: e.Sides[0].Key.Keyer(), rows: newCoder(row), row: row.Make(), pair: e.Pairs.Make(), next: x.Output(0).At}
+	s.table = derived{name: e.Name, x: x, kernel: s}
+	for channel := range x.Channels(tablePort) {
+		s.marks = append(s.marks, "mark."+strconv.Itoa(channel))
+	}
+	return &operator.Part{
+		Ports: []operator.Push{{At: s.take}, {At: s.table.take}}, Prepare: s.table.prepare, Mark: s.mark, Withholds: s.withholds,
+		Busy:    func() bool { return s.waiting.Has(timeline.Max) },
+		Loading: func() bool { return !s.table.loaded() },
+		Missed:  func() uint64 { return uint64(number(s.table.kept, keyMissed, 0)) },
+	}
+}
+
+func (s *enriching) open(ctx bolt.Context) error {
+	var err1, err2 error
+	s.bags, err1 = bag.Open(ctx, "rows", leaf(s.x, storedLeaf))
+	if s.waiting, err2 = order.OpenHold(s.x, ctx, "held", s.Sides[0].Row); err2 == nil {
+		missed := func() int64 { return number(s.table.kept, keyMissed, 0) }
+		s.x.Exports(s.waiting.Table(s.x, "held", s.Sides[0].Key), operator.Number(keyMissed, missed, func(n int64) {
+			if task, _ := s.x.Place(); task == 0 {
+				*s.table.kept.Entry(keyMissed) += n
+			}
+		}))
+	}
+	return errors.Join(err1, err2)
+}
+
+func (s *enriching) apply(c *changes, first bool) error {
+	if first {
+		s.bags.Reset()
+	}
+	for c.nextKey() {
+		for c.next() {
+			if s.bags.Add(c.key, c.data[1:], c.n) < 0 {
+				return errRetracted("the row " + s.rows.show(c.data[1:]))
+			}
+		}
+	}
+	return nil
+}
+
+func (s *enriching) take(v operator.Ref) {
+	if s.table.loaded() {
+		s.join(v)
+	} else {
+		s.waiting.Put(0, 0, v)
+	}
+}
+
+func (s *enriching) join(v operator.Ref) {
+	if s.found.First(s.bags, s.keyer.Text(v)); !s.found.Valid() {
+		if *s.table.kept.Entry(keyMissed)++; s.Sides[0].Outer {
+			s.Pair(s.pair, v, nil)
+			s.next(s.pair)
+		}
+	}
+	for ; s.found.Valid() && !s.x.Failed(); s.found.Next() {
+		if err := s.rows.decode(s.found.Item, s.row); err != nil {
+			s.x.Fail(bolt.Permanent(s.x.Named(err)))
+			return
+		}
+		for range s.found.Weight {
+			s.Pair(s.pair, v, s.row)
+			s.next(s.pair)
+		}
+	}
+}
+
+// withholds keeps a watermark of the stream back while values before it wait.
+func (s *enriching) withholds(at int64) bool {
+	waits := s.waiting.Has(timeline.Max)
+	if waits {
+		s.table.kept.Put(keyWithheld, at)
+	}
+	return waits
+}
+
+func (s *enriching) mark(port, channel int, at int64) {
+	if port != tablePort {
+		return
+	}
+	kept := s.table.kept
+	kept.Put(s.marks[channel], at)
+	least, newest := int64(timeline.End), number(kept, "mark", timeline.Min)
+	if at != timeline.End && at > newest {
+		newest = at
+		kept.Put("mark", at)
+	}
+	for _, key := range s.marks {
+		least = min(least, number(kept, key, timeline.Min))
+	}
+	if s.table.advance(least, newest); !s.table.loaded() {
+		return
+	}
+	for s.waiting.Has(timeline.Max) && !s.x.Failed() {
+		_, v := s.waiting.Take()
+		s.join(v)
+	}
+	if withheld, ok := kept.Get(keyWithheld); ok {
+		kept.Delete(keyWithheld)
+		s.x.Advance(withheld)
+	}
+}

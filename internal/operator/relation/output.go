@@ -1,0 +1,214 @@
+package relation
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/state"
+)
+
+// An Output describes the step by which a table leaves as a stream. It has one task.
+type Output struct {
+	Name string
+	Row  *operator.Type
+	// NewKey returns the function that appends the key of a row, which no other row may have. If it
+	// is nil, the row is its own key, and may be there several times.
+	NewKey func() func(dst []byte, row operator.Ref) ([]byte, error)
+}
+
+// Itemizer returns that of one task.
+func (o Output) Itemizer() Itemizer {
+	rows := newCoder(o.Row)
+	if o.NewKey == nil {
+		return func(key, data []byte, row operator.Ref) (_, _ []byte, err error) {
+			key, err = rows.append(key, row)
+			return key, append(data, 0), err
+		}
+	}
+	keyOf := o.NewKey()
+	return func(key, data []byte, row operator.Ref) (_, _ []byte, err error) {
+		if key, err = keyOf(key, row); err == nil {
+			data, err = rows.append(data, row)
+		}
+		return key, data, err
+	}
+}
+
+// A Receiver takes what an output emits. It keeps no address.
+type Receiver struct {
+	// Begin comes before all else if the output has never emitted a round.
+	Begin func()
+	// Change tells that a row was there so many times, and is now. With keys both are 0 or 1; if
+	// both are 1, the row has replaced another.
+	Change func(key []byte, row operator.Ref, was, is, round int64)
+	// Commit ends a round that has had a call, after which the table has so many different rows.
+	Commit func(rows int)
+}
+
+// An outputting is one task of an Output. Its rows are typed and exported, so that the next
+// program can take back what this one has emitted.
+type outputting struct {
+	Output
+	x      operator.Host
+	to     Receiver
+	coder  *coder
+	detach func(operator.Ref)
+	rows   *operator.Map
+	copies *state.Map[string, int64] // of the rows that are there more than once
+	kept   *state.Map[string, int64]
+	row    operator.Ref
+	stored []byte
+	calls  bool // the round has had one
+}
+
+// Part returns the part of the task.
+func (o Output) Part(x operator.Host, to Receiver) *operator.Part {
+	s := &outputting{Output: o, x: x, to: to, coder: newCoder(o.Row), detach: o.Row.Detach(), row: o.Row.Make()}
+	return (&derived{name: o.Name, x: x, kernel: s, waits: true}).part(1)
+}
+
+func (s *outputting) open(ctx bolt.Context) error {
+	var err1, err2, err3 error
+	s.rows, err1 = operator.OpenMap(ctx, "rows", operator.AsSent(s.Row.Type))
+	s.copies, err2 = state.Open[string, int64](ctx, "copies")
+	s.kept, err3 = state.Open[string, int64](ctx, "output")
+	if err := errors.Join(err1, err2, err3); err != nil {
+		return err
+	}
+	begun := func() int64 { return number(s.kept, keyBegun, 0) }
+	s.x.Exports(s.rows.ByKey("rows"), operator.ByKey("copies", s.copies), operator.Number(keyBegun, begun, func(n int64) { s.kept.Put(keyBegun, n) }))
+	return nil
+}
+
+func (s *outputting) apply(c *changes, first bool) error {
+	if s.calls = number(s.kept, keyBegun, 0) == 0; s.calls {
+		s.kept.Put(keyBegun, 1)
+		s.to.Begin()
+	}
+	if first {
+		s.sweep(c)
+	}
+	passes := []int64{0}
+	if s.NewKey == nil {
+		passes = []int64{-1, 1}
+	}
+	for _, sign := range passes {
+		for c.rewind(); !s.x.Failed() && c.nextKey(); {
+			var err error
+			if sign == 0 {
+				err = s.replace(c, first)
+			} else {
+				err = s.count(c, first, sign)
+			}
+			if err != nil {
+				return err
+			}
+		}
+	}
+	if s.calls && !s.x.Failed() {
+		s.to.Commit(s.rows.Len())
+	}
+	return nil
+}
+
+// sweep deletes the rows that the first round of a generation lacks.
+func (s *outputting) sweep(c *changes) {
+	for row := s.rows.Rows().From(0); row.Value != nil && !s.x.Failed(); row = s.rows.Rows().From(row.Number + 1) {
+		if !c.has(row.Key()) {
+			s.Row.Set(s.row, operator.Ref(row.Value))
+			s.set([]byte(row.Text), number(s.copies, row.Text, 1), 0, c.round)
+		}
+	}
+}
+
+// count applies the change of a row that is its own key, if that has a sign.
+func (s *outputting) count(c *changes, first bool, sign int64) error {
+	c.next()
+	if !first && c.n*sign < 0 {
+		return nil
+	}
+	was, is := int64(0), c.n
+	if s.rows.Find(c.key) != nil {
+		was = number(s.copies, operator.View(c.key), 1)
+	}
+	if !first {
+		is += was
+	}
+	if is < 0 {
+		return errRetracted("the row " + s.coder.show(c.key))
+	}
+	if (is-was)*sign <= 0 {
+		return nil
+	}
+	err := s.coder.decode(c.key, s.row)
+	if err == nil {
+		s.set(c.key, was, is, c.round)
+	}
+	return err
+}
+
+// replace applies the changes of a key.
+func (s *outputting) replace(c *changes, first bool) (err error) {
+	was := int64(0)
+	if old := s.rows.Find(c.key); old != nil {
+		s.Row.Set(s.row, old)
+		if s.stored, err = s.coder.append(s.stored[:0], old); err != nil {
+			return err
+		}
+		was = 1
+	}
+	var added []byte
+	stays := was == 1 && !first
+	for c.next() {
+		switch {
+		case c.n < 0 && (c.n < -1 || !stays || !bytes.Equal(c.data, s.stored)):
+			return errRetracted("the row " + s.coder.show(c.data))
+		case c.n < 0:
+			stays = false
+		case added != nil:
+			return s.duplicate(added, c.data)
+		case c.n > 1:
+			return s.duplicate(c.data, c.data)
+		default:
+			added = c.data
+		}
+	}
+	switch {
+	case added == nil:
+		s.set(c.key, was, 0, c.round)
+	case stays:
+		return s.duplicate(s.stored, added)
+	case was == 0 || !bytes.Equal(added, s.stored):
+		if err = s.coder.decode(added, s.row); err == nil {
+			s.set(c.key, was, 1, c.round)
+		}
+	}
+	return err
+}
+
+func (s *outputting) duplicate(a, b []byte) error {
+	return fmt.Errorf("two rows have one key of the mirror, %s and %s: give the mirror a key that tells all rows apart, "+
+		"or keep one row of each key with Top", s.coder.show(a), s.coder.show(b))
+}
+
+// set stores and emits the row that has been read.
+func (s *outputting) set(key []byte, was, is, round int64) {
+	if is == 0 {
+		s.rows.Delete(operator.View(key))
+	} else {
+		stored := s.rows.At(key)
+		if s.Row.Set(stored, s.row); s.detach != nil {
+			s.detach(stored)
+		}
+	}
+	if is > 1 {
+		*s.copies.At(key) = is
+	} else if was > 1 {
+		s.copies.Delete(operator.View(key))
+	}
+	s.calls = true
+	s.to.Change(key, s.row, was, is, round-generation(round))
+}
