@@ -88,12 +88,13 @@ type composer struct {
 	r       *rand.Rand
 	log     table.Log[edit]
 	version *int64
+	more    int // tasks
 	steps   int
 	made    []query
 }
 
-func compose(seed uint64, in stream.Stream[edit], version *int64, depth int) query {
-	c := &composer{r: rand.New(rand.NewPCG(seed, 1)), version: version}
+func compose(seed uint64, in stream.Stream[edit], version *int64, depth, more int) query {
+	c := &composer{r: rand.New(rand.NewPCG(seed, 1)), version: version, more: more}
 	c.log = table.Transactions(in, "log", func(e edit) bool { return e.Ends }).TimeBy(edit.time)
 	return c.query(depth)
 }
@@ -128,7 +129,7 @@ func (c *composer) query(depth int) (q query) {
 	return q
 }
 
-func (c *composer) tasks() int { return 1 + c.r.IntN(3) }
+func (c *composer) tasks() int { return 1 + (c.r.IntN(3)+c.more)%3 }
 
 func (c *composer) base() query {
 	index := c.r.IntN(3)

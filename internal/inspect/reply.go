@@ -67,6 +67,9 @@ func (a *Answer) fill(c *task.Core, q *Question) (err error) {
 		if err == nil {
 			a.Instance, a.Steps = instance, m.Steps
 		}
+		for i := range a.Steps {
+			a.Steps[i].Tables = append(a.Steps[i].Tables, a.Steps[i].Views...)
+		}
 		return err
 	}
 	if q.Instance != instance || q.Tasks != tasks || q.Incarnation != 0 && q.Incarnation != incarnation {

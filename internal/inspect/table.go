@@ -36,7 +36,7 @@ type table struct {
 
 // kinds are those of the tables that steps name themselves. All others of theirs are bookkeeping.
 var kinds = map[string]string{
-	"results": kindValue, "slices": kindWindow, "windows": kindWindow, "sessions": kindSession,
+	"results": kindValue, "rows": kindValue, "slices": kindWindow, "windows": kindWindow, "sessions": kindSession,
 	"left": kindHeld, "right": kindHeld, "held": kindHeld, "passed": kindSeen, "combined": kindPartial,
 	"clock": kindTime, "process.time": kindTime, "watermark": kindTime,
 	"Position()": kindPosition, "Snapshot()": kindSnapshot,

@@ -14,7 +14,8 @@ import (
 func (x *Instance) Describe() (all []savepoint.Step, err error) {
 	for i, outline := range x.Outline(x.task.Task().Parallel) {
 		s, d := x.steps[i], outline.Step
-		for _, t := range x.tables(s) {
+		tables := x.tables(s)
+		for k, t := range append(tables, s.views...) {
 			form, err := t.form()
 			if err != nil {
 				return nil, fmt.Errorf("step %q: %s: %w", s.Name, t.Name, err)
@@ -24,7 +25,11 @@ func (x *Instance) Describe() (all []savepoint.Step, err error) {
 			if form != nil {
 				table.Form, table.Tags = form.form, form.tags
 			}
-			d.Tables = append(d.Tables, table)
+			if k < len(tables) {
+				d.Tables = append(d.Tables, table)
+			} else {
+				d.Views = append(d.Views, table)
+			}
 		}
 		s.describeSink(&d)
 		if len(d.Tables) > 0 {

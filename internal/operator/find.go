@@ -12,7 +12,7 @@ func (x *Instance) Find(name string, key []byte, yield func(*Entry)) error {
 	if err != nil {
 		return err
 	}
-	for _, t := range slices.Concat(s.tables, x.rawTables(s)) {
+	for _, t := range slices.Concat(s.tables, s.views, x.rawTables(s)) {
 		if t.Scope == OfStep || t.Scope == OfTask && t.Rows == nil {
 			continue
 		}
@@ -57,7 +57,7 @@ func (x *Instance) List(name, table string, from uint64, most int, yield func(*E
 	if err != nil {
 		return 0, false, err
 	}
-	tables, is := x.tables(s), func(t Table) bool { return t.Name == table }
+	tables, is := append(x.tables(s), s.views...), func(t Table) bool { return t.Name == table }
 	i := slices.IndexFunc(tables, is)
 	switch {
 	case i < 0:

@@ -210,5 +210,8 @@ func (h Host) Origin() *Origin {
 // Exports declares what the step's state is made of; see Table. It is called in Prepare.
 func (h Host) Exports(tables ...Table) { h.step.tables = append(h.step.tables, tables...) }
 
+// Shows declares a table that is there only to be looked at, while the task runs. It is called in Prepare.
+func (h Host) Shows(t Table) { h.step.views = append(h.step.views, t) }
+
 // ForUser returns the context of Prepare as user code gets it.
 func (h Host) ForUser() bolt.Context { return stepContext{Context: h.x.task, step: h.step, user: true} }

@@ -88,6 +88,7 @@ type step struct {
 	*Step
 	*Part
 	tables []Table
+	views  []Table         // see Host.Shows
 	index  *timeline.Index // nil if it has none
 	raw    *state.Store    // as user code has it; nil: it has not asked
 	ofRows bool            // it is of package topology, so all maps in raw are its own

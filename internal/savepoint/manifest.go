@@ -35,6 +35,8 @@ type Step struct {
 	Tasks    int          `json:"tasks"`
 	Settings meaning.Step `json:"settings,omitzero"` // its kind, keys and windows
 	Tables   []Table      `json:"tables,omitempty"`  // none: it keeps no state
+	// Views are tables that a running task shows, and that no savepoint has.
+	Views []Table `json:"-"`
 	// Stuck is why the state of a sink cannot go to another plan, so that the user must drop it.
 	Stuck string `json:"stuck,omitempty"`
 	// Lasting is the name under which a sink keeps its positions outside; see Named.

@@ -149,7 +149,23 @@ func (s *grouping) open(ctx bolt.Context) error {
 	var err1, err2 error
 	s.groups, err1 = state.Open[string, []byte](ctx, "groups")
 	s.bags, err2 = bag.Open(ctx, "values", leaf(s.x, storedLeaf))
+	if err1 == nil {
+		s.x.Shows(s.view())
+	}
 	return errors.Join(err1, err2)
+}
+
+// view shows the result of each key, which is the second field of its row.
+func (s *grouping) view() operator.Table {
+	t, row, value := operator.ByKey("results", s.groups), s.Results.Row.Make(), s.Results.Row.Field(1)
+	t.Type, t.Near = operator.AsSent(value.Type), nil
+	t.Split = func(of operator.Row, _ []int64) ([]byte, operator.Ref) {
+		r := reader(*operator.As[[]byte](operator.Ref(of.Value)))
+		r.number()
+		_ = s.out.decode(r.take(r.number()), row) // the step has encoded it
+		return of.Key(), operator.Field(row, value.Offset)
+	}
+	return t
 }
 
 func (s *grouping) apply(c *changes, first bool) error {

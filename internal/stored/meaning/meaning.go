@@ -97,3 +97,6 @@ const (
 	TableEnrich Kind = "table-enrich"
 	TableOutput Kind = "table-output"
 )
+
+// Derived reports whether state of the kind follows from base tables, so that no savepoint has it.
+func (k Kind) Derived() bool { return k == TableJoin || k == TableGroup || k == TableTop }

@@ -1,0 +1,81 @@
+package relation
+
+import (
+	"bytes"
+	"cmp"
+	"math"
+	"math/big"
+	"math/rand/v2"
+	"reflect"
+	"testing"
+	"time"
+
+	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/testkit/must"
+)
+
+func random(t *testing.T) *rand.Rand {
+	seed := uint64(time.Now().UnixNano())
+	t.Log("seed", seed)
+	return rand.New(rand.NewPCG(seed, 0))
+}
+
+func TestSumOfFloatsIsExact(t *testing.T) {
+	r := random(t)
+	for range 300 {
+		var s sum
+		exact, values := new(big.Rat), []float64{math.MaxFloat64, math.MaxFloat64, math.SmallestNonzeroFloat64, math.NaN(), math.Inf(1), math.Inf(-1)}
+		for _, f := range values {
+			s.add(floating, math.Float64bits(f), 2)
+		}
+		if got := s.quotient(floating, 1, 53); !math.IsNaN(got) {
+			t.Fatalf("with NaN: %v", got)
+		}
+		for range 20 {
+			f, n := math.Ldexp(r.NormFloat64(), r.IntN(200)-100), 1+r.Int64N(5)
+			s.add(floating, math.Float64bits(f), n)
+			exact.Add(exact, new(big.Rat).Mul(new(big.Rat).SetFloat64(f), big.NewRat(n, 1)))
+			stored := reader(s.append(nil))
+			s = sum{}
+			s.read(&stored)
+		}
+		for i := len(values) - 1; i >= 0; i-- {
+			s.add(floating, math.Float64bits(values[i]), -2)
+		}
+		for _, n := range []int64{1, 7} {
+			if want, _ := new(big.Rat).Quo(exact, big.NewRat(n, 1)).Float64(); s.quotient(floating, n, 53) != want {
+				t.Fatalf("divided by %d: got %v, want %v", n, s.quotient(floating, n, 53), want)
+			}
+		}
+	}
+}
+
+func TestOrderOfBytesIsThatOfValues(t *testing.T) {
+	type value struct {
+		Text  string
+		Small int8
+		Float float32
+		At    time.Time
+		Pair  [2]uint16
+	}
+	r := random(t)
+	floats := []float64{math.Inf(-1), -2, -1e-30, 0, 1e-30, 3, math.Inf(1)}
+	draw := func() value {
+		return value{[]string{"", "\x00", "\x00\x01", "\x01", "a", "a\x00", "\xff"}[r.IntN(7)], int8(r.IntN(3) - 1), float32(floats[r.IntN(7)]),
+			time.Unix(r.Int64N(3)-1, r.Int64N(2)), [2]uint16{uint16(r.IntN(2)) << 8, uint16(r.IntN(2))}}
+	}
+	for _, sign := range []int{1, -1} {
+		order := must.Get(OrderOf(reflect.TypeFor[value](), sign < 0))
+		for range 100_000 {
+			a, b := draw(), draw()
+			want := cmp.Or(cmp.Compare(a.Text, b.Text), cmp.Compare(a.Small, b.Small), cmp.Compare(a.Float, b.Float), a.At.Compare(b.At),
+				cmp.Compare(a.Pair[0], b.Pair[0]), cmp.Compare(a.Pair[1], b.Pair[1]))
+			if got := bytes.Compare(order(nil, operator.RefTo(&a)), order(nil, operator.RefTo(&b))); got != sign*want {
+				t.Fatalf("%+v and %+v: got %d, want %d", a, b, got, sign*want)
+			}
+		}
+	}
+	if orderFloat(math.NaN()) <= orderFloat(math.Inf(1)) || orderFloat(math.Copysign(0, -1)) != orderFloat(0) {
+		t.Error("NaN is not the greatest, or the zeros differ")
+	}
+}
