@@ -100,7 +100,7 @@ func TestLargeItemsMakeNoDeepTree(t *testing.T) {
 	for i := range 1024 {
 		b.Add(nil, append(make([]byte, 1000), byte(i>>8), byte(i)), 1)
 	}
-	if node, _ := b.roots.Peek(nil); node[0] > 10 {
-		t.Errorf("height %d", node[0])
+	if height := b.root(nil).height(); height > 10 {
+		t.Errorf("height %d", height)
 	}
 }

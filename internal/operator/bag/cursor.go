@@ -9,41 +9,48 @@ type Cursor struct {
 	path []rest // from the root to a leaf
 }
 
-// A rest is the entries of a node from an offset on.
+// A rest is the entries of a node from one on.
 type rest struct {
-	node []byte
-	at   int
+	node
+	next int
 }
 
 // First moves to the first item of a key.
-func (c *Cursor) First(b *Bags, key []byte) { c.Seek(b, key, nil) }
+func (c *Cursor) First(b *Bags, key []byte) {
+	c.of, c.path = b, c.path[:0]
+	if n := b.root(key); n != nil {
+		c.path = append(c.path, rest{n, 0})
+	}
+	c.Next()
+}
 
 // Seek moves to the first item of a key that is not before one.
 func (c *Cursor) Seek(b *Bags, key, item []byte) {
 	c.of, c.path = b, c.path[:0]
-	node, there := b.roots.Peek(key)
-	for there && node[0] > 0 {
-		_, below, next := read(node, part(node, item))
-		c.path, node = append(c.path, rest{node, next}), b.page(below)
+	n := b.root(key)
+	for n != nil && n.height() > 0 {
+		i := n.part(item)
+		c.path = append(c.path, rest{n, i + 1})
+		_, n = b.below(n, i)
 	}
-	if there {
-		at, _ := place(node, item)
-		c.path = append(c.path, rest{node, at})
+	if n != nil {
+		i, _ := n.search(item, 0)
+		c.path = append(c.path, rest{n, i})
 	}
 	c.Next()
 }
 
 // Last moves to the last item of a key.
 func (c *Cursor) Last(b *Bags, key []byte) {
-	c.of, c.path, c.Item = b, c.path[:0], nil
-	for node, there := b.roots.Peek(key); there; node = b.page(c.Weight) {
-		for at := 1; at < len(node); {
-			c.Item, c.Weight, at = read(node, at)
-		}
-		if node[0] == 0 {
-			return
-		}
+	c.of, c.path = b, c.path[:0]
+	n := b.root(key)
+	for n != nil && n.height() > 0 {
+		_, n = b.below(n, n.count()-1)
 	}
+	if n != nil {
+		c.path = append(c.path, rest{n, n.count() - 1})
+	}
+	c.Next()
 }
 
 // Valid reports whether the cursor is at an item.
@@ -53,14 +60,16 @@ func (c *Cursor) Valid() bool { return c.Item != nil }
 func (c *Cursor) Next() {
 	for len(c.path) > 0 {
 		r := &c.path[len(c.path)-1]
-		if r.at == len(r.node) {
+		switch r.next++; {
+		case r.next > r.count():
 			c.path = c.path[:len(c.path)-1]
-			continue
-		}
-		if c.Item, c.Weight, r.at = read(r.node, r.at); r.node[0] == 0 {
+		case r.height() == 0:
+			c.Item, c.Weight = r.entry(r.next - 1)
 			return
+		default:
+			_, below := c.of.below(r.node, r.next-1)
+			c.path = append(c.path, rest{below, 0})
 		}
-		c.path = append(c.path, rest{c.of.page(c.Weight), 1})
 	}
 	c.Item, c.Weight = nil, 0
 }

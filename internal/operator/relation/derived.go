@@ -69,11 +69,11 @@ const (
 	keyBroken = "broken"
 )
 
-// The sizes of leaves. Most held ones are gone before a snapshot would store them.
-const heldLeaf, storedLeaf = 1024, 640
+// The sizes of the nodes of bags. Most held ones are gone before a snapshot would store them.
+const heldNode, storedNode = 2048, 768
 
-// leaf makes leaves tiny where tests have lowered the size of large state, so that trees are deep.
-func leaf(x operator.Host, size int) int { return min(size, max(64, x.Few())) }
+// nodeSize makes nodes tiny where tests have lowered the size of large state, so that trees are deep.
+func nodeSize(x operator.Host, size int) int { return min(size, max(64, x.Few())) }
 
 // part returns the step's part. All ports take items.
 func (d *derived) part(ports int) *operator.Part {
@@ -87,7 +87,7 @@ func (d *derived) part(ports int) *operator.Part {
 
 func (d *derived) prepare(ctx bolt.Context) error {
 	var err1, err2 error
-	d.held, err1 = bag.Open(ctx, "rounds", leaf(d.x, heldLeaf))
+	d.held, err1 = bag.Open(ctx, "rounds", nodeSize(d.x, heldNode))
 	d.kept, err2 = state.Open[string, int64](ctx, "clock")
 	return errors.Join(err1, err2, d.kernel.open(ctx))
 }

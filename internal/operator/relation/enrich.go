@@ -60,7 +60,7 @@ func (e Enrich) Part(x operator.Host) *operator.Part {
 
 func (s *enriching) open(ctx bolt.Context) error {
 	var err1, err2 error
-	s.bags, err1 = bag.Open(ctx, "rows", leaf(s.x, storedLeaf))
+	s.bags, err1 = bag.Open(ctx, "rows", nodeSize(s.x, storedNode))
 	if s.waiting, err2 = order.OpenHold(s.x, ctx, "held", s.Sides[0].Row); err2 == nil {
 		missed := func() int64 { return number(s.table.kept, keyMissed, 0) }
 		s.x.Exports(s.waiting.Table(s.x, "held", s.Sides[0].Key), operator.Number(keyMissed, missed, func(n int64) {

@@ -148,7 +148,7 @@ func (g Group) Part(x operator.Host) *operator.Part {
 func (s *grouping) open(ctx bolt.Context) error {
 	var err1, err2 error
 	s.groups, err1 = state.Open[string, []byte](ctx, "groups")
-	s.bags, err2 = bag.Open(ctx, "values", leaf(s.x, storedLeaf))
+	s.bags, err2 = bag.Open(ctx, "values", nodeSize(s.x, storedNode))
 	if err1 == nil {
 		s.x.Shows(s.view())
 	}

@@ -64,7 +64,7 @@ func (j Join) Part(x operator.Host) *operator.Part {
 }
 
 func (s *joining) open(ctx bolt.Context) (err error) {
-	s.bags, err = bag.Open(ctx, "rows", leaf(s.x, storedLeaf))
+	s.bags, err = bag.Open(ctx, "rows", nodeSize(s.x, storedNode))
 	return err
 }
 

@@ -55,7 +55,7 @@ func (t Top) Part(x operator.Host) *operator.Part {
 }
 
 func (s *ranking) open(ctx bolt.Context) (err error) {
-	s.bags, err = bag.Open(ctx, "rows", leaf(s.x, storedLeaf))
+	s.bags, err = bag.Open(ctx, "rows", nodeSize(s.x, storedNode))
 	return err
 }
 
