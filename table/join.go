@@ -97,8 +97,8 @@ type Enriched[K, L, R any] struct {
 //
 //	priced := table.Enrich(orders, customers, Order.Customer, Customer.Key).Left("priced")
 //
-// The stream waits until the table has had its first round, and after an upgrade or a rescale until
-// the table is computed anew. Else it never waits for the table. A value meets the table as it was
+// The stream waits until the table has had its first round, and after a change of plan until the
+// table is computed anew. Else it never waits for the table. A value meets the table as it was
 // after some round; which one depends on how far both have come, and no failure changes it. For the
 // row that was valid when a value happened, see stream.Enrich.
 //

@@ -15,7 +15,7 @@ const root = "../../.."
 
 // pages are the patterns, below docs/, of the pages whose Go blocks are checked.
 var pages = []string{
-	"concepts.md", "state.md", "errors.md", "testing.md", "time.md", "values.md", "lookup.md",
+	"concepts.md", "state.md", "errors.md", "testing.md", "time.md", "values.md", "lookup.md", "tables.md",
 	"connect/*.md",
 }
 

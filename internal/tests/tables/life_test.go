@@ -1,4 +1,4 @@
-package table_test
+package tables_test
 
 import (
 	"context"
