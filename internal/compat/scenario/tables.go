@@ -9,7 +9,7 @@ import (
 
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/stream"
-	"github.com/askback/askback/table"
+	query "github.com/askback/askback/table"
 	"github.com/askback/askback/topology"
 )
 
@@ -22,30 +22,30 @@ var tables = Scenario{
 	Build: func(e *Env) topology.Topology {
 		t := stream.New("tables")
 		events := e.events(t, "events", stream.Generate(e.Size, eventOf))
-		log := table.Transactions(events, "log", func(v event) bool { return v.N%7 == 6 })
-		slots := table.From(log, "slots", func(v event, to *table.Editor[int64, event]) error {
-			to.Put(slotOf(v), v)
+		log := query.Transactions(events, "log", func(v event) bool { return v.N%7 == 6 })
+		slots := query.From(log, "slots", func(v event, to *query.Editor[int64, event]) error {
+			to.Put(placeOf(v), v)
 			return nil
 		}).Parallel(2)
-		users := table.Group(slots, "users", event.user, table.Both(table.Sum(event.amount), table.Max(event.amount), func(sum, most int64) int64 { return sum + most }))
-		best := table.Top(slots, "best", 2, event.user, func(v event) int64 { return v.N })
-		pairs := table.Join(best, users, event.user, func(u stream.Entry[string, int64]) string { return u.Key }).Inner("pairs")
-		lines := table.Map(pairs, "lines", func(p table.Pair[event, stream.Entry[string, int64]]) string {
+		users := query.Group(slots, "users", event.user, query.Both(query.Sum(event.amount), query.Max(event.amount), func(sum, most int64) int64 { return sum + most }))
+		best := query.Top(slots, "best", 2, event.user, func(v event) int64 { return v.N })
+		pairs := query.Join(best, users, event.user, func(u stream.Entry[string, int64]) string { return u.Key }).Inner("pairs")
+		lines := query.Map(pairs, "lines", func(p query.Pair[event, stream.Entry[string, int64]]) string {
 			return line(p.Left.User, p.Left.N, p.Right.Value)
 		})
-		byRow := stream.KeyBy(table.Changes(lines, "changes"), func(c table.Change[string]) string { return c.Row })
-		copies := stream.Aggregate(byRow, "copies", func(n *int64, c table.Change[string]) { *n += c.N })
+		byRow := stream.KeyBy(query.Changes(lines, "changes"), func(c query.Change[string]) string { return c.Row })
+		copies := stream.Aggregate(byRow, "copies", func(n *int64, c query.Change[string]) { *n += c.N })
 		there := stream.Filter(copies, "there", func(r stream.Entry[string, int64]) bool { return r.Value != 0 })
 
-		names := table.Load(stream.From(t, "names", stream.Slice("user1", "user2")), "known", func(name string) string { return name })
-		known := table.Enrich(events, names, event.user, func(name string) string { return name }).Inner("enriched")
-		e.write(entries(there, "row"), stream.Map(known, "enriched-line", func(p table.Pair[event, string]) string { return line(p.Right, p.Left.N) }))
+		names := query.Load(stream.From(t, "names", stream.Slice("user1", "user2")), "known", func(name string) string { return name })
+		known := query.Enrich(events, names, event.user, func(name string) string { return name }).Inner("enriched")
+		e.write(entries(there, "row"), stream.Map(known, "enriched-line", func(p query.Pair[event, string]) string { return line(p.Right, p.Left.N) }))
 		return t
 	},
 	Want: func(size int64) (want []string) {
 		slots := map[int64]event{}
 		for _, v := range eventsOf(size) {
-			if slots[slotOf(v)] = v; v.User == "user1" || v.User == "user2" {
+			if slots[placeOf(v)] = v; v.User == "user1" || v.User == "user2" {
 				want = append(want, line(v.User, v.N))
 			}
 		}
@@ -63,8 +63,8 @@ var tables = Scenario{
 	},
 }
 
-// slotOf leaves a third of the rows as they were first put, so these must come from the fixture.
-func slotOf(v event) int64 {
+// placeOf leaves a third of the rows as they were first put, so these must come from the fixture.
+func placeOf(v event) int64 {
 	if v.N%3 == 0 {
 		return -v.N
 	}
