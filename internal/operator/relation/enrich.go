@@ -31,6 +31,7 @@ type enriching struct {
 	waiting *order.Hold // the values that came before the table was loaded
 	marks   []string    // the keys of the watermarks of the table's channels
 	found   bag.Cursor
+	check   func() // is called at the first value
 
 	row, pair operator.Ref
 	next      func(operator.Ref)
@@ -59,6 +60,13 @@ func (e Enrich) Part(x operator.Host) *operator.Part {
 }
 
 func (s *enriching) open(ctx bolt.Context) error {
+	deploy := int64(s.x.Deploy())
+	s.check = func() {
+		if number(s.table.kept, s.marks[0], 0) == timeline.End && number(s.table.kept, keyDeploy, deploy) != deploy {
+			s.x.Warn("the sources of its table ended in an earlier run, so the table is as that run has computed it. " +
+				"If functions of the table have changed since, take a savepoint and start from that")
+		}
+	}
 	var err1, err2 error
 	s.bags, err1 = bag.Open(ctx, "rows", nodeSize(s.x, storedNode))
 	if s.waiting, err2 = order.OpenHold(s.x, ctx, "held", s.Sides[0].Row); err2 == nil {
@@ -87,6 +95,10 @@ func (s *enriching) apply(c *changes, first bool) error {
 }
 
 func (s *enriching) take(v operator.Ref) {
+	if s.check != nil {
+		s.check()
+		s.check = nil
+	}
 	if s.table.loaded() {
 		s.join(v)
 	} else {

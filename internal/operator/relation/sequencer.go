@@ -3,6 +3,7 @@ package relation
 import (
 	"encoding/binary"
 	"encoding/json"
+	"fmt"
 	"math/bits"
 	"slices"
 	"time"
@@ -161,6 +162,14 @@ func (s *sequencer) close(by int) {
 	}
 	s.Last, s.Open, s.Rows, s.Stale = s.Open, 0, 0, false
 	s.x.Advance(s.Last)
+}
+
+// Verify implements bolt.Verifier.
+func (*sequencer) Verify(s bolt.Strategy) error {
+	if s.Name != "" && !s.ExactlyOnce {
+		return fmt.Errorf("under strategy %q a change may be lost or repeated, and a table would stay wrong: take backtrack or barrier", s.Name)
+	}
+	return nil
 }
 
 // Snapshot implements bolt.Snapshotter.

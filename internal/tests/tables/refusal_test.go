@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/askback/askback"
+	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/stream/streamtest"
 	"github.com/askback/askback/table"
@@ -33,6 +34,14 @@ func TestDeclarationsThatAreRefused(t *testing.T) {
 		if _, err := askback.Plan(top); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want an error with %q", err, want)
 		}
+	}
+}
+
+func TestTablesNeedExactlyOnce(t *testing.T) {
+	top := stream.New("refused")
+	rowsOf(stream.From(top, "in", new(tape)))
+	if _, err := askback.Plan(top, askback.WithStrategy(strategy.Ack)); err == nil || !strings.Contains(err.Error(), "a table would stay wrong") {
+		t.Errorf("got %v", err)
 	}
 }
 
