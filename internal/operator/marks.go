@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/internal/operator/contract"
 	"github.com/askback/askback/msgid"
 )
@@ -43,13 +42,6 @@ func (h Host) Channels(port int) (n int) {
 		}
 	}
 	return n
-}
-
-// Warn reports that the step runs, but perhaps not as its author means it to.
-func (h Host) Warn(text string) {
-	if to, ok := h.x.task.(gather.Warner); ok {
-		to.Warn(h.step.Name, text)
-	}
 }
 
 // Deploy returns a number that changes when the user's functions may have. Each reading after Prepare is logged.
