@@ -146,6 +146,8 @@
 //   - L3: any other target sets that number itself, in each ACK. It grants the items that it can
 //     consume in 0.4 s, and whose results its own targets have room for. So a drain is short, however
 //     slow a step is. Grants begin small. (grant.go, and recovery.Flow)
+//   - L4: a run that emits megabytes is suspended while an output is blocked, unless its frames wait
+//     for a snapshot. It stays one run (C1). The last one of a record is no debt. (ADR 0084)
 //
 // Trial, when all tasks start with a program that may have changed (trial.go):
 //
@@ -162,7 +164,7 @@
 //
 //   - K1: a parked task runs its operator only while a target has, or needs, output that it has not emitted again. It takes one
 //     item at a time, unless it is known to have come further. So it never meets a tuple that it has failed at,
-//     but for a sink whose record needs a later one (ADR 0080).
+//     but for a sink whose record needs a later one (ADR 0080), and a call that was suspended (L4).
 //   - K2: a task without a record of its turns tells its source, item by item, what it needs for that.
 //   - K3: during the drain its sources send it all that they have, beyond their bounds. They are clean once it has received that.
 //     It is clean only when each has answered its hello, and so listens to no earlier incarnation. Each names the
@@ -211,7 +213,7 @@
 // # Default bounds
 //
 //   - A channel has 1 MiB of credit (Window), or less by its grant (L3). Without credit
-//     the source takes no input.
+//     the source takes no input, and a run that has emitted 4 MiB waits (L4).
 //   - At 1 MiB of retained frames (SoftBound) a task urges its targets to snapshot. At 64 MiB
 //     (HardBound) it takes no input, unless it is in replay debt (ADR 0006). On a cluster both are
 //     lower if three snapshots of all tasks would take more than half of the log.

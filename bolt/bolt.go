@@ -39,6 +39,10 @@ type Emitter = tuple.Emitter
 // includes panics (IncludePanics). An error from any other method restarts the task, by its topology.RestartPolicy. An error made by Outage is not the tuple's: the task is restarted and consumes the tuple again. A change of
 // state that the failed call made is not taken back: change state last.
 //
+// A call may emit any number of tuples. Beyond 4 MiB they leave while it runs, and Emit waits for the targets, or fails
+// if the task is stopped. If the call then fails, that output stays. Execute under retries or a policy holds all its output
+// in memory instead.
+//
 // The optional interfaces below are found by type assertion on the value that the operator's factory returns.
 type Bolt interface {
 	Execute(ctx context.Context, t tuple.Tuple, out Emitter) error

@@ -31,7 +31,8 @@
 //	work   ──► Core.Work                           one frame's tuples, or one poll of a spout
 //	else   ──► Core.Idle, then sleep               seal what is open; wake for a message, an answer or the next tick
 //
-// Only the sleep and the operator block it.
+// Only the sleep and the operator block it. A run that emits much takes such turns from within the operator's call, without
+// work, until its targets have room (task.Config.Wait). That counts as backpressure, and visits wait for the end of the run.
 //
 // # One restart
 //

@@ -270,6 +270,7 @@ func (e *Executor) incarnate(ctx context.Context) (caughtUp bool, err error) {
 	in := &incarnation{task: cfg.Task, inbox: newInbox(), publish: e.publish, appended: e.appended, refusal: &e.refusal, activity: &e.activity, end: end, over: calls.Done()}
 	in.gauge.linger, in.gauge.most = e.opt.Linger, cfg.Plan.MaxLinger
 	cfg.Wake, cfg.Load = in.inbox.wake, in.gauge.load
+	cfg.Wait = func() error { return in.wait(calls) }
 	cfg.Stopwatch = func() time.Duration { return time.Since(in.began) }
 	err = guard.Call(cfg.Task.Alias, func() (err error) {
 		in.core, err = task.NewCore(calls, cfg, history, in)

@@ -91,7 +91,7 @@ func (in *incarnation) export(ctx context.Context, x *Export, queue *blockQueue)
 	if err != nil {
 		return err
 	}
-	defer in.inbox.post(func(*task.Core) error { out.Close(); return nil }) // without waiting for a task that is in a long call
+	defer in.inbox.invite(func(*task.Core) { out.Close() }) // without waiting for a task that is in a long call
 	if err := in.exportAhead(ctx, x, out, queue); err != nil {
 		return err
 	}

@@ -23,6 +23,7 @@ type inbox struct {
 type letter struct {
 	message channel.Message
 	call    func(*task.Core) error // its error ends the incarnation
+	visits  bool                   // the call may touch the operator
 }
 
 const (
@@ -49,6 +50,12 @@ func (b *inbox) deliver(m channel.Message) {
 func (b *inbox) post(call func(*task.Core) error) {
 	b.mu.Lock()
 	b.put(letter{call: call})
+}
+
+// invite is post for a function that must not run within a call of the operator.
+func (b *inbox) invite(visit func(*task.Core)) {
+	b.mu.Lock()
+	b.put(letter{call: func(c *task.Core) error { visit(c); return nil }, visits: true})
 }
 
 // put appends a letter and unlocks the inbox.

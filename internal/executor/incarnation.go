@@ -36,6 +36,10 @@ type incarnation struct {
 	alarm    alarm
 
 	began     time.Time
+	now       time.Duration // since then, as of the last look at the clock
+	letters   []letter      // to use again
+	visits    []letter      // that were put off, since a run was suspended
+	heard     bool          // letters have come since the last sleep
 	ticked    recovery.Tick
 	turn      atomic.Int64        // when its present turn began, Unix ns; 0 while it sleeps
 	publish   func(*incarnation)  // copies the state for other goroutines
@@ -95,50 +99,70 @@ func (in *incarnation) run(ctx context.Context) error {
 	c := in.core
 	in.began, in.restored = time.Now(), in.positions()
 	c.Start()
-	var letters []letter
 	in.timer = time.NewTimer(time.Hour)
 	defer in.timer.Stop()
 	defer in.alarm.close()
-	heard := false
-	var now, scheduled time.Duration // the time; when its turn on the processor began
+	var scheduled time.Duration // when its turn on the processor began
 	for {
-		if ctx.Err() != nil {
-			return ended(ctx)
-		}
-		in.turn.Store(in.began.Add(now).UnixNano())
-		letters = in.inbox.take(letters)
-		heard = heard || len(letters) > 0
-		for i := range letters {
-			if err := in.open(&letters[i]); err != nil && ctx.Err() != nil {
-				return ended(ctx)
-			} else if err != nil {
-				return err
-			}
-			letters[i] = letter{}
-		}
-		now = in.tick()
-		busy := c.Work()
+		busy, err := in.work(ctx)
 		if ctx.Err() != nil { // an operator that returns for its context has failed for no other reason
 			return ended(ctx)
 		}
-		if err := c.Err(); err != nil {
+		if err != nil {
 			return err
 		}
-		if busy {
-			if now-scheduled >= quantum {
-				runtime.Gosched()
-				scheduled = time.Since(in.began)
+		if !busy {
+			if in.rest(ctx) {
+				scheduled = in.now
 			}
-			continue
+		} else if in.now-scheduled >= quantum {
+			runtime.Gosched()
+			scheduled = time.Since(in.began)
 		}
-		more := c.Idle()
-		in.publish(in)
-		if more || c.Err() != nil {
-			continue
-		}
-		now = in.sleep(ctx, heard)
-		scheduled, heard = now, false
 	}
+}
+
+// wait implements task.Config.Wait. It is run, from within the operator's call.
+func (in *incarnation) wait(ctx context.Context) error {
+	in.now = time.Since(in.began)
+	for {
+		if _, err := in.work(ctx); err != nil || !in.core.Held() {
+			return err
+		}
+		in.rest(ctx)
+	}
+}
+
+// work passes the letters and the time to the core, and has it work once.
+func (in *incarnation) work(ctx context.Context) (busy bool, err error) {
+	if ctx.Err() != nil {
+		return false, context.Cause(ctx)
+	}
+	in.turn.Store(in.began.Add(in.now).UnixNano())
+	in.letters = in.inbox.take(in.letters)
+	if len(in.visits) > 0 && !in.core.Suspended() {
+		in.letters, in.visits = append(in.visits, in.letters...), nil
+	}
+	in.heard = in.heard || len(in.letters) > 0
+	for i := range in.letters {
+		if err := in.open(&in.letters[i]); err != nil {
+			return false, err
+		}
+		in.letters[i] = letter{}
+	}
+	in.now = in.tick()
+	return in.core.Work(), in.core.Err()
+}
+
+// rest follows a turn without work. It reports whether the task has slept.
+func (in *incarnation) rest(ctx context.Context) bool {
+	c := in.core
+	more := c.Idle()
+	if in.publish(in); more || c.Err() != nil || c.Suspended() && !c.Held() {
+		return false
+	}
+	in.now, in.heard = in.sleep(ctx, in.heard), false
+	return true
 }
 
 // ended returns the cause by which an incarnation was ended from outside: nil if the whole run was ended.
@@ -198,6 +222,8 @@ func (in *incarnation) sleeps() {
 func (in *incarnation) open(l *letter) error {
 	if l.call == nil {
 		in.core.Receive(l.message)
+	} else if l.visits && in.core.Suspended() {
+		in.visits = append(in.visits, *l)
 	} else if err := l.call(in.core); err != nil {
 		return err
 	}

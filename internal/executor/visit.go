@@ -36,7 +36,7 @@ func (e *Executor) Visit(ctx context.Context, f func(*task.Core) error) error {
 	return in.visit(ctx, f)
 }
 
-// Look is Visit for an f that only reads. It does not wait for the end of a frame.
+// Look is Visit for an f that only reads. It waits for the end of a frame only if the run is suspended.
 func (e *Executor) Look(ctx context.Context, f func(*task.Core) error) error {
 	in, err := e.running()
 	if err != nil {
@@ -61,7 +61,7 @@ func (in *incarnation) visit(ctx context.Context, f func(*task.Core) error) erro
 }
 
 func (in *incarnation) await(ctx context.Context, v *visit) (err error) {
-	in.inbox.post(func(c *task.Core) error { v.run(c); return nil })
+	in.inbox.invite(v.run)
 	in.core.Yield()
 	select {
 	case err := <-v.done:

@@ -24,6 +24,7 @@
 //     Status.Wake when it is idle;
 //  3. after a Deliver, Poll, RunTimer or Finish run the operator at once; report each frame that fills up (Sealed), each
 //     determinant that the operator needs (DeterminantRequested), each end mark (EndOfInput), and last Consumed;
+//     if Status.Patient, it may report Suspended, and give all events but Ready and TimerDue within the run;
 //  4. give Ready when it could run the operator, and Idle when it has no work left and has sealed the open frames;
 //  5. answer an Append or Upload at most once, with Appended or Uploaded, and only when the data is as durable as the
 //     topology asks;

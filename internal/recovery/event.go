@@ -51,6 +51,7 @@ const (
 	SinkDue                                   // a sink has output to publish with the next snapshot, though it has got no tuple since the last one
 	StandIn                                   // the incarnation takes no snapshot, and needs none to be clean while it is parked
 	CeaseAhead                                // a spout is to log ahead no more; that is stored before the next Poll
+	Suspended                                 // the run goes on, but from now on the task takes other events within it; see Status.Patient
 )
 
 // Parked is the Value of a Drain that is to go around the task. Only backtrack heeds it.

@@ -153,6 +153,7 @@ type Status struct {
 	Wake       Tick       // the next moment at which the machine needs Ticked; 0: none
 	Replaying  bool       // it repeats recorded determinants
 	Blocked    Output     // the output without credit (or the fullest one at the hard bound), or NoOutput
+	Patient    bool       // a run may wait while an output is Blocked: that ends without the end of the run
 	Starved    Input      // the input that the determinant log waits for, or NoInput
 	Unlogged   bool       // the operator may not run, and only since the log has not made a record durable yet
 	ReplayDebt bool       // it regenerates tuples that its targets have consumed before, beyond its bounds if need be

@@ -96,6 +96,12 @@
 //
 //	go test ./internal/sim -run 'TestGrants$' -seeds 20000 -timeout 2h -v
 //
+// # Portions
+//
+// Under Scenario.WithPortions a run is suspended after a frame or a few, on a coroutine (rule L4).
+//
+//	go test ./internal/sim -run 'TestPortions$' -seeds 20000 -timeout 2h -v
+//
 // # Finding and keeping failures
 //
 // The command askback sim sweeps over seeds, prints the last steps before a violation, and looks for a smaller scenario

@@ -157,7 +157,7 @@ func (w *World) advanceHandover() (acted bool) {
 		h.obstacle, h.transient = "a task was restored", true
 	case slices.ContainsFunc(h.parts, func(x exporter) bool { return !x.taken }):
 		for i, s := range w.slots {
-			if x := &h.parts[i]; !x.taken && s.current != nil && s.host.revision == w.coordinator.revision && w.sometimes(6) {
+			if x := &h.parts[i]; !x.taken && s.current != nil && !s.current.core.Suspended() && s.host.revision == w.coordinator.revision && w.sometimes(6) {
 				acted = w.export(h, x, s.current) || acted
 			}
 		}

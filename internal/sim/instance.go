@@ -38,6 +38,8 @@ type instance struct {
 	storing snapshot // that the writer took last
 	era     int      // of the writer
 
+	suspension suspension
+
 	host  *host
 	edit  edit        // of its operator in the host's program
 	reads *topicInput // nil unless it reads partitions
@@ -114,7 +116,7 @@ func (in *instance) receive(m channel.Message) {
 // turn is one turn of the task's loop: the time, some work, and if there is none, idleness. It reports whether
 // there was work.
 func (in *instance) turn() (busy bool) {
-	in.do(func() { busy = in.core.Turn(recovery.Tick(in.w.now - in.began)) })
+	in.do(func() { busy = in.turnCore(recovery.Tick(in.w.now - in.began)) })
 	if r, ok := in.core.Operator().(recording); ok && !in.dead {
 		busy = r.recorded().serve() || busy
 	}

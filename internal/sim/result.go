@@ -17,6 +17,8 @@ type Result struct {
 	Trace     string   `json:"trace"`     // the last things that happened, of a violation
 	Held      bool     `json:"-"`         // some task has used up a grant
 
+	Suspended Suspended `json:"-"`
+
 	Counts
 	Starts   int       `json:"starts"`
 	Lost     task.Lost `json:"lost"`     // tuples given up, as the last incarnations count them

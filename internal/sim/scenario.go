@@ -46,14 +46,15 @@ var Bugs = slices.Concat([]Bug{PurgeTooEarly, EagerRemoval, NoTrial, LocalUnreco
 
 // Settings are chosen small, so that windows, bounds and cuts of frames matter.
 type Settings struct {
-	FaultRate  int `json:"fault_rate"`       // scheduled faults in a thousand steps
-	FrameSize  int `json:"frame_size"`       // bytes; see task.Config
-	MaxRecord  int `json:"max_record"`       // bytes, of the task log
-	SyncLag    int `json:"sync_lag"`         // how many of the log's newest records a power cut may take
-	SmallState int `json:"small_state"`      // bytes; see task.Config
-	Linger     int `json:"linger,omitempty"` // ms; see task.Load
-	Pace       int `json:"pace,omitempty"`   // ms; see load
-	Cost       int `json:"cost,omitempty"`   // µs; see World.stopwatch
+	FaultRate  int `json:"fault_rate"`        // scheduled faults in a thousand steps
+	FrameSize  int `json:"frame_size"`        // bytes; see task.Config
+	MaxRecord  int `json:"max_record"`        // bytes, of the task log
+	SyncLag    int `json:"sync_lag"`          // how many of the log's newest records a power cut may take
+	SmallState int `json:"small_state"`       // bytes; see task.Config
+	Linger     int `json:"linger,omitempty"`  // ms; see task.Load
+	Pace       int `json:"pace,omitempty"`    // ms; see load
+	Cost       int `json:"cost,omitempty"`    // µs; see World.stopwatch
+	Portion    int `json:"portion,omitempty"` // bytes; see task.Config. 0: no run is suspended
 
 	LogAhead int `json:"log_ahead,omitempty"` // 0, Vanishing or Switching
 
@@ -314,7 +315,7 @@ func (s *Scenario) check() error {
 		return fmt.Errorf("sim: %w", err)
 	}
 	set := &s.Settings
-	least := min(set.Bundles, set.LargeState, set.FileSize, set.FollowEvery, set.Linger, set.Pace, set.Cost, set.FaultRate, set.AckWindow, set.MaxPending, set.MessageTimeout, set.FrameSize-1, set.MaxRecord-1, set.SyncLag, set.Window-1,
+	least := min(set.Bundles, set.LargeState, set.FileSize, set.FollowEvery, set.Linger, set.Pace, set.Cost, set.Portion, set.FaultRate, set.AckWindow, set.MaxPending, set.MessageTimeout, set.FrameSize-1, set.MaxRecord-1, set.SyncLag, set.Window-1,
 		set.SoftBound-1, set.HardBound-1, set.SnapshotEvery-1, set.RetryEvery-1, set.RetryMax-1, set.MarkEvery-1, set.MarkMax-1)
 	switch {
 	case s.Bug != "" && !slices.Contains(Bugs, s.Bug):

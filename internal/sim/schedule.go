@@ -17,6 +17,7 @@ import (
 // run runs the scenario: a faulty phase of random steps, then a quiet one in which the topology must come to its
 // end, or catch up.
 func (w *World) run() *Result {
+	defer w.endSuspensions()
 	w.faulty = true
 	w.net.SetFaults(w.networkFaults())
 	w.store.SetFault(w.storeFault)

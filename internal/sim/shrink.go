@@ -18,6 +18,7 @@ func Shrink(failed *Result, runs int) *Result {
 		func(s *Scenario) bool { s.Steps -= s.Steps / 4; return s.Steps > 50 },
 		func(s *Scenario) bool { s.Settings.FaultRate /= 2; return s.Settings.FaultRate > 0 },
 		func(s *Scenario) bool { return plain(&s.Settings.Bundles, 0) },
+		func(s *Scenario) bool { return plain(&s.Settings.Portion, 0) },
 		func(s *Scenario) bool { return plain(&s.Settings.FollowEvery, 0) },
 		func(s *Scenario) bool { return plain(&s.Settings.LargeState, 0) },
 		func(s *Scenario) bool { return plain(&s.Settings.FrameSize, 16<<10) },

@@ -42,9 +42,10 @@ type World struct {
 	step   uint64
 
 	net       *memchan.Transport
-	processes [workers]*process // nil without Settings.Memory
-	bundling  *bundling         // nil without Settings.Bundles
-	alive     []*instance       // every instance that is not dead, zombies too
+	processes [workers]*process  // nil without Settings.Memory
+	bundling  *bundling          // nil without Settings.Bundles
+	alive     []*instance        // every instance that is not dead, zombies too
+	suspended map[*instance]bool // those, and dead ones, whose run is
 	faulty    bool
 	depth     int // of steps that happen while another waits for the log
 	power     int // how many times it has failed
@@ -115,7 +116,7 @@ func newWorld(s Scenario) (*World, error) {
 		scenario: s, strategy: chosen, shape: shape,
 		rand: rand.New(rand.NewPCG(s.Seed, 3)), luck: rand.New(rand.NewPCG(s.Seed, 4)),
 		places: rand.New(rand.NewPCG(s.Seed, 7)),
-		result: &Result{Scenario: s},
+		result: &Result{Scenario: s}, suspended: map[*instance]bool{},
 		outside: outside{
 			highest: map[msgid.Alias]uint64{}, released: map[msgid.Alias]uint64{}, resting: map[msgid.Alias]uint64{}, verdicts: map[msgid.ID]bool{}, dead: map[msgid.ID]bool{},
 			reasons: map[msgid.ID][]string{}, panicked: map[[2]string]bool{}, recorded: map[msgid.ID]string{},
@@ -290,6 +291,7 @@ func (w *World) restore(s *slot, in *instance, history *checkpoint.History) erro
 		},
 	}
 	cfg.Stopwatch = w.stopwatch(in)
+	in.allowPortions(&cfg)
 	warm := false
 	if b := in.standby; b != nil {
 		defer b.Close()
@@ -387,7 +389,9 @@ func (w *World) bury(in *instance) {
 	if in.dead {
 		return
 	}
-	in.dead = true
+	if in.dead = true; in.core.Suspended() {
+		w.result.Suspended.Killed++
+	}
 	_ = in.endpoint.Leave()
 	s := w.slots[in.task.Number]
 	w.result.count(in)

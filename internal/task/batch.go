@@ -83,7 +83,7 @@ func (c *consumer) pushBatch(b *operator.Batch) bool {
 	push, l, o := b.To.At, c.loop, c.outputs
 	for i := range b.Len {
 		push(b.Enter(i))
-		if (*b.Err != nil || l.err != nil || len(o.sealed) > 0 || c.hailed.Load()) && !c.between(b) {
+		if (*b.Err != nil || l.err != nil || o.volume.call > 0 || c.hailed.Load()) && !c.between(b) {
 			return false
 		}
 	}

@@ -56,13 +56,16 @@ func (l *loop) called() (sealed bool) {
 	if l.outputs.undo {
 		l.outputs.call++
 	}
-	return len(l.outputs.sealed) > 0 && l.reportSealed()
+	return l.outputs.volume.call > 0 && l.reportSealed()
 }
 
 // reportSealed is the rare part of called, which is inlined without it.
 func (l *loop) reportSealed() bool {
+	l.outputs.volume.call, l.outputs.volume.left = 0, false
 	l.queueSealed()
-	l.drain()
+	if l.drain(); l.rest != nil {
+		l.rest()
+	}
 	return true
 }
 

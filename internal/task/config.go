@@ -88,6 +88,12 @@ type Config struct {
 	// goroutine, and must not block. Default: Work makes such calls itself, one at a time, so that a run is repeatable.
 	Wake func()
 
+	// Wait is called within a run that emits much, after each portion. It drives the core as ever, but see Core.Suspended,
+	// and returns once Core.Held is false after a Work. Its error stops the core. Default: a call keeps all that it emits.
+	Wait func() error
+	// Portion is how many bytes a run emits before it first waits. Default 4 MiB.
+	Portion int
+
 	// Keys takes a sample of the keys of the tuples that come to the task by key. Default: they are not looked at.
 	Keys *hotkeys.Sample
 
@@ -147,6 +153,7 @@ func (cfg *Config) applyDefaults() {
 	if cfg.SmallState == 0 {
 		cfg.SmallState = 64 << 10
 	}
+	cfg.Portion = cmp.Or(cfg.Portion, 4<<20)
 	cfg.LargeState = cmp.Or(cfg.LargeState, 16<<20)
 	if cfg.Local == nil {
 		cfg.Local = func(msgid.Alias) bool { return true }

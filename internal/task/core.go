@@ -114,7 +114,7 @@ func (c *Core) Idle() (work bool) {
 	}
 	c.sealDue(0)
 	c.handle(recovery.Event{Kind: recovery.Idle})
-	return c.snapshots.capture != nil && !c.snapshots.capture.encoded && !c.snapshots.capture.stalled
+	return !c.suspended && c.snapshots.capture != nil && !c.snapshots.capture.encoded && !c.snapshots.capture.stalled
 }
 
 // Turn is one turn for a caller that drives several cores on one goroutine: the time, if it is later, then Work, and Idle
@@ -156,7 +156,7 @@ func (c *Core) Wake() recovery.Tick {
 	if c.clock.holdUntil > c.now {
 		sooner(c.clock.holdUntil)
 	}
-	if c.timer.tickEvery > 0 && !c.machine.Status().Finished {
+	if c.timer.tickEvery > 0 && !c.suspended && !c.machine.Status().Finished {
 		sooner(max(c.now+1, c.timer.dueAt))
 	}
 	return wake
@@ -188,13 +188,18 @@ func (c *Core) Operator() any { return c.op.made }
 func (c *Core) Answered(a Answer) { c.snapshots.answered(a) }
 
 // Work runs the operator once: over one frame, or for one poll of the spout. It reports whether there was work.
+// While a run is suspended it only passes files to the log.
 func (c *Core) Work() (busy bool) {
 	if c.toPark() {
 		c.heed()
 	}
-	if c.consumer.look(); c.phase.passed() {
+	if c.phase.passed() {
 		c.handle(recovery.Event{Kind: recovery.Passed})
 	}
+	if c.suspended {
+		return c.snapshots.storeFile()
+	}
+	c.consumer.look()
 	if c.sink.heirs != nil && !c.phase.onProbation() {
 		if c.sink.takeOver(c.snapshots.count, c.snapshots.capture != nil); c.err != nil {
 			return false
@@ -232,6 +237,7 @@ func (c *Core) Work() (busy bool) {
 	if c.work.Kind == 0 || c.phase.probation && c.sink.withheld() || c.sink.outage.Away != nil && !c.sink.repeatAway() {
 		return busy
 	}
+	c.outputs.volume.run, c.outputs.volume.next = 0, 0
 	c.call.begin(&c.work)
 	defer c.call.end()
 	switch {
@@ -252,6 +258,7 @@ func (c *Core) Work() (busy bool) {
 			c.consumer.finish()
 		}
 	}
+	c.sink.catchUp()
 	return true
 }
 

@@ -9,6 +9,7 @@
 //   - Outputs build the frames of a task's output tuples, and collect the sealed ones. They do not depend on the core.
 //   - Determinants are the answers of clock, chance and routing that a call of the operator has drawn. A call that is
 //     taken back and tried again is given the same.
+//   - A portion is a part of the output of a run that emits much. After each the run is suspended until its targets have room.
 //   - A lookahead begins the outside calls for tuples that are received and not executed; see package lookup.
 //   - A capture is the snapshot under way. Large keyed state goes to files before it: see package changelog.
 //   - A Standby follows the log of a task with its keyed state, and gives that to the next core.
@@ -63,5 +64,5 @@
 // # The caller's duties
 //
 // All methods of a Core are called from one goroutine, but for Calling, and none after an error. The functions in Config
-// are called from that goroutine and must not block.
+// are called from that goroutine and must not block, but for Wait.
 package task

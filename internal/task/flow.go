@@ -37,6 +37,15 @@ func (l *loop) beginRun() {
 	}
 }
 
+// untimed leaves the time until resume out of that of the run.
+func (l *loop) untimed() (resume func()) {
+	if !l.flow.On() {
+		return func() {}
+	}
+	from := l.cfg.Stopwatch()
+	return func() { l.runAt += l.cfg.Stopwatch() - from }
+}
+
 // timeDelivery follows the last tuple of a delivery. Pauses before retries count as work.
 func (l *loop) timeDelivery() {
 	if l.flow.On() {

@@ -159,12 +159,7 @@ func (d *snapshots) workOnFiles() bool {
 		d.fail(fmt.Errorf("snapshot %v: %w", d.cfg.Task.Alias, err))
 		return false
 	}
-	if d.phase.trial == 0 && d.fileEnv != nil {
-		if up, ok := d.files.Next(); ok {
-			d.fileEnv.StoreFile(d.era, up)
-			worked = true
-		}
-	}
+	worked = d.storeFile() || worked
 	if s := d.capture; s != nil && !s.encoded {
 		if s.stalled = !worked; d.files.Ready() {
 			s.encoded, s.keyed, worked = true, d.files.Take(), true
@@ -172,6 +167,18 @@ func (d *snapshots) workOnFiles() bool {
 		}
 	}
 	return worked
+}
+
+// storeFile passes the next file to the log, and reports whether there was one. It does not touch the state.
+func (d *snapshots) storeFile() bool {
+	if d.files == nil || d.phase.trial != 0 || d.fileEnv == nil {
+		return false
+	}
+	up, ok := d.files.Next()
+	if ok {
+		d.fileEnv.StoreFile(d.era, up)
+	}
+	return ok
 }
 
 // measureState notes the size of keyed state. A map belongs to the step that its name begins with,

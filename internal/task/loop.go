@@ -37,6 +37,8 @@ type loop struct {
 	op           resolved
 	work         recovery.Action // Deliver, Poll, RunTimer or Finish, until it is done
 	paused       bool            // a Deliver stands at a tuple that is to be tried again
+	suspended    bool            // the run waits for its targets; see portions.go
+	rest         func()          // may suspend it between two calls; may be nil
 	determinants determinants
 	outputs      *outputs
 	tracker      *tracking.Tracker // nil unless the strategy follows tuples

@@ -17,8 +17,8 @@ import (
 // outputs are where a task's tuples become frames. They know neither the machine nor the core: the core takes the
 // frames that they have sealed, and reports them.
 //
-// No output of a call of the operator leaves the task until the call has ended: a frame that fills up within the call stays in sealed
-// until then. Where the task goes on after a call that has failed, its outputs are taken back: the first output of a call on a channel
+// A frame that fills up within a call of the operator stays in sealed until the call has ended, unless that emits very much: see
+// portions.go. Where the task goes on after a call that has failed, its outputs are taken back: the first output of a call on a channel
 // marks the position in the open frame. Elsewhere they end with the incarnation, and all its calls count as one.
 type outputs struct {
 	operator string  // its name, for errors
@@ -32,13 +32,17 @@ type outputs struct {
 
 	undo  bool   // the outputs of a call may have to be taken back
 	call  uint64 // the number of the running call
+	firm  uint64 // that of a call within a delivery which is never taken back
 	most  int    // bytes of the largest tuple that fits into a message
 	now   recovery.Tick
 	birth int64 // of the root of the tuple that is being processed, Unix ns
 	err   error // of the running call: the error of an Emit
 
-	settle func(*topology.Router) // gives a router that asks for it the targets that are local
-	yield  *atomic.Bool           // asks a spout to return, when a shortened frame is full; may be nil
+	settle  func(*topology.Router) // gives a router that asks for it the targets that are local
+	yield   *atomic.Bool           // asks a spout to return, when a shortened frame is full; may be nil
+	filled  func()                 // may take the sealed frames, and seal the open ones; may be nil
+	volume  volume
+	stopped error // the task has ended within the running call, which is to return
 
 	tracker *tracking.Tracker // nil unless the strategy follows tuples
 	scratch []byte            // for roots
@@ -194,6 +198,7 @@ func (s *stream) Take(r *tuple.Row) error {
 	}
 	if ch := rt.outs[k]; ch.appends != o.call || !ch.builder.AppendShort(item) {
 		o.put(ch, item)
+		return o.stopped
 	}
 	return nil
 }
@@ -236,7 +241,7 @@ func (s *stream) route(r *tuple.Row) error {
 	if s.roots {
 		o.tracker.Emitted(item, o.birth, o.now)
 	}
-	return nil
+	return o.stopped
 }
 
 func (s *stream) tooLarge(size int) error {
@@ -258,7 +263,10 @@ func (o *outputs) put(ch *outputChannel, item []byte) {
 	if ch.followed {
 		o.anchor(ch, len(item))
 	} else if !ch.builder.Fits(len(item)) {
-		o.sealChannel(ch)
+		if o.sealChannel(ch); o.filled != nil { // no item is half written now
+			o.filled()
+			ch.openedAt = o.now
+		}
 	}
 	ch.builder.Append(item)
 	ch.appends = o.call
@@ -314,7 +322,9 @@ func (o *outputs) sealChannel(ch *outputChannel) {
 	if o.yield != nil && ch.builder.Shortened() {
 		o.yield.Store(true)
 	}
-	o.sealed = append(o.sealed, sealedFrame{ch.number, ch.builder.Seal()})
+	f := ch.builder.Seal()
+	o.sealed = append(o.sealed, sealedFrame{ch.number, f})
+	o.volume.call, o.volume.run = o.volume.call+f.Len(), o.volume.run+f.Len()
 	ch.marksSealed = ch.marks
 	ch.root = 0 // each frame can be read alone
 	ch.builder.SetBirth(o.birth)
@@ -327,7 +337,7 @@ func (o *outputs) rollback() {
 		o.restoreMarks()
 	}
 	o.taken()
-	o.err = nil
+	o.err, o.volume.call = nil, 0
 	if o.tracker != nil {
 		o.tracker.TakenBack()
 	}
@@ -374,7 +384,7 @@ func (o *outputs) taken() {
 }
 
 // seal ends open frames, if one has been open for that long. Those of a quarter of its age go with it, or a task with
-// hundreds would wake for each. The operator is not running.
+// hundreds would wake for each. The operator is not running, or is suspended.
 func (o *outputs) seal(age recovery.Tick) {
 	if age > 0 && o.now < o.oldest+age { // there may be hundreds, and a tick comes each millisecond
 		return

@@ -43,6 +43,7 @@ func NewCore(ctx context.Context, cfg Config, history *checkpoint.History, env E
 	}
 	c.consumer.inheritPoison()
 	c.startFlow()
+	c.startPortions()
 	restored = true
 	return c, nil
 }

@@ -26,6 +26,8 @@ type sink struct {
 	remindAt   recovery.Tick // see gather.Move.Remind; 0: never
 	recordBy   int           // so many snapshots must be stored before the takeover
 	occupying  bool          // its first tuple has come, and the snapshot before that is not asked for yet
+
+	commitDue, askDue bool // commit and askWritten were put off, since a run was suspended
 }
 
 // inspect has the sinks check their output.
@@ -93,6 +95,9 @@ func (d *sink) superseded(err error) error {
 
 // commit has a sink make the output visible that its last stored snapshot closed.
 func (d *sink) commit() {
+	if d.commitDue = d.suspended; d.commitDue {
+		return
+	}
 	if len(d.outage.Origins) > 0 && d.work.Kind == 0 { // the status counts a frame from its delivery on
 		for ch, seq := range d.consumedByChannel() {
 			d.outage.Origins.Forget(msgid.ID{Channel: ch, Seq: seq})
@@ -108,9 +113,23 @@ func (d *sink) commit() {
 	}
 }
 
+// commitPutOff must come before the next snapshot is frozen.
+func (d *sink) commitPutOff() {
+	if d.commitDue && d.err == nil {
+		d.commit()
+	}
+}
+
+// catchUp follows a run.
+func (d *sink) catchUp() {
+	if d.commitPutOff(); d.askDue {
+		d.askWritten()
+	}
+}
+
 // askWritten tells the machine, during a drain, how far a sink has written outside.
 func (d *sink) askWritten() {
-	if !d.phase.draining || d.err != nil || d.outage.Away != nil {
+	if d.askDue = d.suspended; d.askDue || !d.phase.draining || d.err != nil || d.outage.Away != nil {
 		return
 	}
 	written, err := gather.WrittenIDs(gather.WithConsumed(d.ctx, d.consumedByChannel), d.op.bolt)

@@ -71,6 +71,9 @@ func (c *consumer) blame(e *bolt.TupleError) string {
 	if bolt.IsPermanent(e.Err) || c.givenUp(e.ID.Seq) || c.op.typed != nil && c.op.typed.Advancing() {
 		return ""
 	}
+	if c.outputs.volume.left { // its targets may have a part of its output
+		return ""
+	}
 	return c.offer(c.nameOf(e.ID.Seq))
 }
 

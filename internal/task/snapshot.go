@@ -85,6 +85,9 @@ const (
 
 // freeze begins a snapshot of the task as it is now.
 func (d *snapshots) freeze(full bool) {
+	if d.sink.commitPutOff(); d.err != nil {
+		return
+	}
 	d.seal(0)
 	own, at, err := d.encode()
 	if err != nil {

@@ -22,6 +22,10 @@ func (c *Core) Measure(t *status.Task) {
 	t.KeepsState, t.StateKeys, t.StateBytes = c.KeepsState(), c.snapshots.stateKeys, c.snapshots.stateBytes
 	t.StateStoredBytes, t.StateOnDisk = c.snapshots.storedBytes, c.snapshots.disk && c.HasKeyedState()
 	t.StateDiskBytes = c.snapshots.diskBytes
+	t.Steps, t.Marks = c.snapshots.steps, c.measureMarks()
+	if c.suspended { // the operator's own figures stay as they were
+		return
+	}
 	if c.op.typed != nil {
 		t.OpenWindows = c.op.typed.OpenWindows()
 	}
@@ -31,7 +35,6 @@ func (c *Core) Measure(t *status.Task) {
 			t.Lag = &behind
 		}
 	}
-	t.Steps, t.Marks = c.snapshots.steps, c.measureMarks()
 }
 
 // HasKeyedState reports whether the operator has opened a map.
@@ -150,7 +153,7 @@ func (c *Core) Counters() Counters {
 
 // Lost returns the counts of all incarnations, as far as this one was restored.
 func (c *Core) Lost() Lost {
-	if op := c.op.late; op != nil && !(c.snapshots.disk && c.closed) && c.stateFault() == nil { // its state holds the counts
+	if op := c.op.late; op != nil && !c.suspended && !(c.snapshots.disk && c.closed) && c.stateFault() == nil { // its state holds the counts
 		c.late.Late, c.late.DroppedLate = op.Late()
 	}
 	l := c.lost

@@ -51,7 +51,7 @@ func (s *stream) Route() *lane.Route {
 			}
 			o.put(rt.outs[target], item)
 			rt.outs[target].builder.Open(o.most)
-			return nil
+			return o.stopped
 		},
 	}
 	for _, ch := range rt.outs {

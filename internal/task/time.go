@@ -316,6 +316,7 @@ func (c *clock) watermark(at int64) {
 func (c *clock) advance() {
 	now := time.Unix(0, c.eventTime.now)
 	var err error
+	c.outputs.firm = c.outputs.call
 	if h := c.op.watermarks; h != nil {
 		err = h.HandleWatermark(c.ctx, now, c.outputs.main)
 	} else {

@@ -26,6 +26,7 @@ type machine struct {
 	served       *input // the operator's last frame came from it
 	debt         debt
 	parked       bool          // see park.go
+	suspended    bool          // see recovery.Suspended; until the run ends
 	standIn      bool          // see recovery.StandIn
 	ahead        bool          // the operator has been ahead of an input; see short
 	urgeAt       recovery.Tick // no output is urged for it before
@@ -88,6 +89,9 @@ func (m *machine) Step(ev recovery.Event, do *recovery.Actions) {
 		m.in[ev.Input].Ended = true
 	case recovery.Consumed:
 		m.onConsumed()
+	case recovery.Suspended:
+		m.suspended = true
+		m.watchDebt()
 	case recovery.TimerDue:
 		m.onTimerDue(ev.Value)
 	case recovery.Ended:
@@ -276,6 +280,7 @@ func (m *machine) run(a recovery.Action) {
 
 func (m *machine) onConsumed() {
 	m.Stage.Consumed()
+	m.suspended = false
 	if in := m.served; in != nil && in.Unacked >= m.Window/3 {
 		m.ack(in)
 	}
@@ -288,6 +293,7 @@ func (m *machine) onConsumed() {
 // onEnded: the operator will emit no more. The task's last snapshot is taken at once, so that its sources may end.
 func (m *machine) onEnded() {
 	m.Stage.Finish()
+	m.suspended = false
 	m.Snap.Change()
 	if m.replaying() {
 		m.failReplay(fewerDeterminants)
@@ -339,6 +345,7 @@ func (m *machine) Status() *recovery.Status {
 	m.current = true
 	s.Replaying = m.replaying()
 	s.Blocked = m.blocked()
+	s.Patient = m.Pessimism == recovery.Optimistic && !m.Snap.Lost() // else frames wait for a snapshot
 	s.ReplayDebt = m.inDebt()
 	s.Behind = m.Account.Recovery.Open() && slices.ContainsFunc(m.out, func(out output) bool { return out.Open && out.Emitted < out.Released })
 	s.Starved = m.starved()

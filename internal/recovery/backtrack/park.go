@@ -11,8 +11,8 @@ import (
 //
 //	a ──► [ #8 #9 #10 wait ] b ──► c      b has failed at #8. It repeats what c has got, and stops.
 //
-// No output of a failed call ever leaves its task. So b never needs the tuple that it has failed
-// at, and nobody has to know which one that was.
+// No output of a failed call leaves its task, unless the call was suspended (L4). So b never needs
+// the tuple that it has failed at, and nobody has to know which one that was.
 
 // onDrain begins or ends a drain, or parks the task within one.
 func (m *machine) onDrain(mode uint64) {
@@ -93,7 +93,16 @@ func (m *machine) starving() bool {
 }
 
 // repeating reports whether the task must come to the end of its record.
-func (m *machine) repeating() bool { return m.replaying() && (!m.parked || m.obliged()) }
+func (m *machine) repeating() bool {
+	return m.replaying() && !m.inLastRun() && (!m.parked || m.obliged())
+}
+
+// inLastRun reports whether a suspended run is of the last recorded turn, though its frame may be cut
+// elsewhere. The earlier incarnation may have died early in it, so the rest is bounded as new work (L4).
+func (m *machine) inLastRun() bool {
+	r := m.determinants.replay
+	return m.suspended && len(r) == 1 && r[0].kind == turn
+}
 
 // parkFlags returns what an ACK says of parking, and notes that it was said.
 func (m *machine) parkFlags(in *input) (flags channel.SignalFlags) {

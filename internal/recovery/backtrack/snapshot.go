@@ -30,6 +30,10 @@ type snapshots struct {
 // while recorded determinants are repeated (C1), nor on trial (P1).
 func (m *machine) considerSnapshot() {
 	s := &m.snap
+	if m.suspended && m.Stage == recovery.StageRunning { // one that was frozen before the run goes its way
+		m.considerUpload()
+		return
+	}
 	if m.Stage == recovery.StageRunning || m.Stage == recovery.StageFailed || m.repeating() || m.trial.on() || m.standIn {
 		return
 	}
@@ -87,7 +91,7 @@ func (m *machine) soonest() recovery.Tick {
 // snapshotWake returns when a snapshot may become due, or may be uploaded, without an event.
 func (m *machine) snapshotWake() recovery.Tick {
 	due := recovery.Tick(0)
-	if !m.repeating() && !m.trial.on() && !m.standIn {
+	if !m.repeating() && !m.trial.on() && !m.standIn && !m.suspended {
 		due = m.SnapshotAt(recovery.Sooner(m.waveAt(), m.aheadAt()))
 	}
 	return m.Snap.Wake(m.Now, due, m.uploadAt())

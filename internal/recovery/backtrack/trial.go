@@ -104,7 +104,7 @@ func (m *machine) releaseSure(out *output, r *recovery.Retained) {
 // tryProof is the work of an idle task on trial. A program that emits less than the log holds shows no other checksum, so here each task finds out, or
 // tells its targets, that no more will come (P4).
 func (m *machine) tryProof() {
-	if m.Stage == recovery.StageRunning {
+	if m.Stage == recovery.StageRunning && !m.suspended {
 		return
 	}
 	for i := range m.in {
@@ -112,7 +112,7 @@ func (m *machine) tryProof() {
 			m.ack(in) // its source goes on only when all is consumed, and more is needed
 		}
 	}
-	exhausted := m.exhausted()
+	exhausted := !m.suspended && m.exhausted()
 	if in := m.starved(); in != recovery.NoInput && m.in[in].dry() {
 		m.Fail(&recovery.ReplayError{
 			Alias: m.Self, Source: m.in[in].Port.ID.Source.Operator,

@@ -109,7 +109,7 @@ func (m *machine) urgeTargets() {
 			case !out.Open || out.Retained.Len() == 0 || m.Now < m.nextUrge(out):
 			case m.freezesFirst():
 				m.snap.urge, m.urgeAt = urge{inputs: 1, since: m.Now}, m.Now+1
-			case m.spares() && m.Snap.Phase() > recovery.SnapshotFreezing && m.snap.forwarded:
+			case m.spares() && m.Snap.Phase() > recovery.SnapshotFreezing && m.snap.forwarded && !m.suspended:
 				m.forwardTo(out) // targets that are urged out of step urge theirs so, and each snapshot then serves only a few
 			case m.spares() && len(m.in) == 0 && !m.LogAhead && m.Now < m.soonest(): // it will freeze first
 			default:

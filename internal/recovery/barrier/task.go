@@ -316,6 +316,7 @@ func (m *Task) signalTarget(out *output, sig channel.Signal) {
 // Status implements recovery.Machine.
 func (m *Task) Status() *recovery.Status {
 	s := m.Summary(m.blocked())
+	s.Patient = true
 	s.Tentative, s.Clean = m.dirty || m.uncommitted, m.clean()
 	if !m.joined { // it has taken no frame, and its channels rest
 		if m.Stage != recovery.StageDone {

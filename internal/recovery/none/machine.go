@@ -308,6 +308,7 @@ func (m *Machine) checkDone() {
 // Status implements recovery.Machine.
 func (m *Machine) Status() *recovery.Status {
 	s := m.Summary(m.blocked())
+	s.Patient = true
 	known := true
 	for i := range m.in {
 		if !m.in[i].known {
