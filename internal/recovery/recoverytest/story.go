@@ -130,12 +130,14 @@ type script struct {
 var taskVerbs = map[string]func(*task){
 	"end": (*task).end, "crash": (*task).crash, "restart": (*task).restart, "pause": (*task).pause, "resume": (*task).resume,
 	"unstick": (*task).unstick, "timer": (*task).timer, "lose-log": (*task).loseLog,
-	"stick":  func(t *task) { t.stuck = true },
-	"upload": func(t *task) { t.writer(func(x *instance) bool { return x.uploading != nil }).uploaded() },
-	"drain":  func(t *task) { t.running().tell(recovery.Event{Kind: recovery.Drain, Value: 1}) },
-	"park":   func(t *task) { t.running().tell(recovery.Event{Kind: recovery.Drain, Value: recovery.Parked}) },
-	"pass":   func(t *task) { t.running().tell(recovery.Event{Kind: recovery.Passed}) },
-	"cease":  func(t *task) { t.running().tell(recovery.Event{Kind: recovery.CeaseAhead}) },
+	"stick":   func(t *task) { t.stuck = true },
+	"suspend": func(t *task) { t.suspends = true },
+	"go-on":   func(t *task) { t.suspends = false; t.running().tell(recovery.Event{Kind: recovery.Consumed}) },
+	"upload":  func(t *task) { t.writer(func(x *instance) bool { return x.uploading != nil }).uploaded() },
+	"drain":   func(t *task) { t.running().tell(recovery.Event{Kind: recovery.Drain, Value: 1}) },
+	"park":    func(t *task) { t.running().tell(recovery.Event{Kind: recovery.Drain, Value: recovery.Parked}) },
+	"pass":    func(t *task) { t.running().tell(recovery.Event{Kind: recovery.Passed}) },
+	"cease":   func(t *task) { t.running().tell(recovery.Event{Kind: recovery.CeaseAhead}) },
 }
 
 // perform performs a command, and returns the actions of the tasks.

@@ -37,9 +37,10 @@ type task struct {
 	without []string // see command change
 	in, out []*link
 
-	feed   [][]string // of a spout: its input, a frame each
-	closed bool       // the input has ended
-	stuck  bool       // the operator is not run
+	feed     [][]string // of a spout: its input, a frame each
+	closed   bool       // the input has ended
+	suspends bool       // its deliveries do not end by themselves
+	stuck    bool       // the operator is not run
 
 	log         []record
 	incarnation msgid.Incarnation
@@ -477,6 +478,10 @@ func (x *instance) consume(a *recovery.Action) {
 		switch {
 		case err != nil:
 			x.t.w.t.Fatalf("%s consumes a frame that cannot be read: %v", x.t.alias, err)
+		case item == tuple.None && x.t.suspends:
+			x.sealAll()
+			x.step(recovery.Event{Kind: recovery.Suspended})
+			return
 		case item == tuple.None:
 			if x.flow.On() {
 				x.flow.Consumed(a.Input, a.Frame.Count, int64(a.Frame.Count)*int64(x.t.op.Cost)*1e6)
