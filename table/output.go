@@ -58,6 +58,9 @@ type Write[T any] struct {
 	Key  []byte // for a Delete as it was for the Insert, even if a deploy has changed the function
 	Row  T      // of a Delete, the row that was there
 	Rows int64  // of a Commit: how many the table has now
+	// Serial is one more than that of the Write before, unless this is a Begin. So a mirror that stores
+	// it with its copy can tell whether the Writes continue that copy.
+	Serial int64
 }
 
 // An Op is a kind of Write.
@@ -69,7 +72,7 @@ const (
 	Insert               // adds the row of a key that had none
 	Update               // replaces the row of a key
 	Delete               // deletes the row of a key
-	Commit               // ends a round
+	Commit               // ends a round; the first one after a deploy has it even if nothing has changed
 )
 
 // To keeps a copy of a table in a mirror. Two rows with one key fail the job.
@@ -83,18 +86,19 @@ func To[T any](in Table[T], name string, to Mirror[T]) {
 		return func(dst []byte, row operator.Ref) ([]byte, error) { return keyOf(dst, *operator.As[T](row)) }
 	}
 	writes := in.output(&s, newKey, func(next func(operator.Ref)) relation.Receiver {
-		w := new(Write[T])
+		w, serial := new(Write[T]), new(int64)
 		return relation.Receiver{
+			Serial: serial,
 			Begin: func() {
-				*w = Write[T]{Op: Begin}
+				*w = Write[T]{Op: Begin, Serial: *serial}
 				next(operator.RefTo(w))
 			},
 			Change: func(key []byte, row operator.Ref, was, is, _ int64) {
-				*w = Write[T]{Op: opOf(was, is), Key: key, Row: *operator.As[T](row)}
+				*w = Write[T]{Op: opOf(was, is), Key: key, Row: *operator.As[T](row), Serial: *serial}
 				next(operator.RefTo(w))
 			},
 			Commit: func(rows int) {
-				*w = Write[T]{Op: Commit, Rows: int64(rows)}
+				*w = Write[T]{Op: Commit, Rows: int64(rows), Serial: *serial}
 				next(operator.RefTo(w))
 			},
 		}

@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"reflect"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/tuple"
@@ -11,10 +12,11 @@ import (
 //
 //	b.Bolt("out", postgres.Bolt(postgres.Config{Open: open, Table: "words", Columns: postgres.Columns("word", "n")})).Shuffle("count")
 func Bolt(c Config) func() bolt.Bolt {
+	s := core{Config: c, unfit: c.Delete.takes(reflect.TypeFor[tuple.Tuple]())}
 	if c.Hold {
-		return func() bolt.Bolt { return &held{core: core{Config: c}} }
+		return func() bolt.Bolt { return &held{core: s} }
 	}
-	return func() bolt.Bolt { return &direct{core: core{Config: c}} }
+	return func() bolt.Bolt { return &direct{core: s} }
 }
 
 // Execute gathers a row, and writes the gathered rows when there are enough.

@@ -26,17 +26,19 @@ type columnType struct {
 	textual  bool   // text, varchar, citext and the like
 	array    bool
 	notNull  bool
+	declared string // the type in SQL
+	bare     string // that without domains and modifiers. A cast to declared would cut a long text
 	location *time.Location
 	library  *pgtype.Map
 }
 
 // typesQuery follows the type of each column of the table $1 through domains and arrays.
-const typesQuery = `WITH RECURSIVE walk (name, type, list, required) AS (
-	SELECT attname, atttypid, false, attnotnull FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0
+const typesQuery = `WITH RECURSIVE walk (name, type, list, required, declared) AS (
+	SELECT attname, atttypid, false, attnotnull, format_type(atttypid, atttypmod) FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0
 	UNION ALL
-	SELECT name, CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END, list OR typtype <> 'd', required OR typnotnull
+	SELECT name, CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END, list OR typtype <> 'd', required OR typnotnull, declared
 	FROM walk JOIN pg_type t ON t.oid = type WHERE typtype = 'd' OR typcategory = 'A' AND typelem <> 0
-) SELECT name::text, type::bigint, typcategory = 'S', list, required
+) SELECT name::text, type::bigint, typcategory = 'S', list, required, declared, format_type(type, -1) || CASE WHEN list THEN '[]' ELSE '' END
 FROM walk JOIN pg_type t ON t.oid = type WHERE NOT (typtype = 'd' OR typcategory = 'A' AND typelem <> 0)`
 
 // describe makes sure that the table can be written, and returns the types of the Config's columns.
@@ -44,10 +46,15 @@ func (d *database) describe(ctx context.Context, c *Config) ([]columnType, error
 	if err := d.exec(ctx, c.probe()); err != nil {
 		return nil, err
 	}
+	if c.Delete.holds != nil {
+		if err := d.mayDelete(ctx, c); err != nil {
+			return nil, err
+		}
+	}
 	var name string
 	t := columnType{location: c.Location, library: pgtype.NewMap()}
 	types := slices.Repeat([]columnType{t}, len(c.Columns))
-	err := d.each(ctx, d.conn, typesQuery, []any{table(c.Table)}, []any{&name, &t.oid, &t.textual, &t.array, &t.notNull}, func() {
+	err := d.each(ctx, d.conn, typesQuery, []any{table(c.Table)}, []any{&name, &t.oid, &t.textual, &t.array, &t.notNull, &t.declared, &t.bare}, func() {
 		if i := c.column(name); i >= 0 {
 			types[i] = t
 		}

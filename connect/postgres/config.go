@@ -25,11 +25,14 @@ type Config struct {
 	// Key names those of the columns that have a unique index, and are NOT NULL. A row whose key is there already is
 	// updated. Without a key every tuple is a row of its own.
 	Key []string
+	// Delete tells the values that delete the row of their Key, if there is one; see If. Their other
+	// columns are ignored. Default: none does. Mirror needs none.
+	Delete Condition
 	// Hold keeps rows in a table beside Table until the snapshot that covers them counts. Under a strategy that rolls
 	// back all tasks together (barrier) it must be set; see the package's comment.
 	Hold bool
 	// Held is the table of rows that are held, in the database of Table. It is created unless it is there. Default: Table
-	// with "_held" behind it.
+	// with "_held" behind it; for Mirror, with "_round".
 	Held string
 	// Positions is the table of positions, in the database of Table. It is created unless it is there. Default
 	// "askback_positions".
@@ -47,13 +50,15 @@ type Config struct {
 	// It is for one run, after the sink has failed because it gets other values than it has committed.
 	// Then drain that run and unset it. With Hold it has no effect.
 	WriteAgain bool
+	// TakeOver lets a Mirror replace rows that its job has not written, also those of an earlier run.
+	TakeOver bool
 }
 
 // A Column takes a field of each tuple or value.
 type Column struct {
 	Name string
 	// Field is the field of a tuple, by default the one that is called like the column; or the field of a struct, by
-	// default the one whose column has that name.
+	// default the one whose column has that name. "Value.Sum" is a field of a struct in a field.
 	Field string
 }
 
@@ -89,6 +94,10 @@ func (c *Config) normalize() error {
 		return fmt.Errorf("postgres: table %s: Config.Held is the same table: rows that are held need one of their own", c.Table)
 	case c.Hold && len(c.Table)-strings.LastIndex(c.Table, ".") > maxName && c.Held == c.Table+"_held":
 		return fmt.Errorf("postgres: table %s: PostgreSQL would cut the name %s back to it: set Config.Held", c.Table, c.Held)
+	case c.Delete.holds != nil && len(c.Key) == 0:
+		return fmt.Errorf("postgres: table %s: Config.Delete needs Config.Key, to find the row", c.Table)
+	case c.Delete.holds != nil && c.Hold && c.heldDeletes() == "":
+		return fmt.Errorf("postgres: table %s: the name %s is too long to add \"_deletes\" to it: set a shorter Config.Held", c.Table, c.Held)
 	case c.Batch < 0 || c.Timeout < 0:
 		return fmt.Errorf("postgres: table %s: Batch %d, Timeout %v: neither may be negative", c.Table, c.Batch, c.Timeout)
 	}

@@ -22,6 +22,8 @@ type core struct {
 	fields fields // of a Bolt
 	unfit  error  // of the type of values
 
+	deleted string // the table of held deletes, quoted; "" if there is none
+
 	position string // as the database has it, without the run
 	// broken is why nothing can be written any more, through no fault of the row at hand. From then on
 	// rows are taken and forgotten: Snapshot fails, and the restored task gets them again.

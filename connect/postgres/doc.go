@@ -2,6 +2,11 @@
 // exactly once, through database/sql. The manual is docs/connect/postgres.md: grants, options,
 // guarantees, failures, limits and errors.
 //
+// Mirror keeps a copy of a table of package table, and commits only whole rounds; see mirror.go.
+//
+// The package also has a source: Follow reads a database by logical replication, and Table makes
+// one of its tables a table of package table. Its manual is docs/connect/postgres-source.md.
+//
 // # The nouns
 //
 // Sink makes the typed sink, for package stream, and Bolt one of rows, for package topology.

@@ -83,6 +83,9 @@ func (s *held) describe(ctx context.Context) (err error) {
 	if err := s.db.create(ctx, s.table, s.definition()); err != nil {
 		return err
 	}
+	if err := s.findDeletes(ctx); err != nil {
+		return err
+	}
 	return s.compareColumns(ctx)
 }
 
@@ -180,6 +183,11 @@ func (s *held) Abort(ctx context.Context) error {
 
 // discard removes the held rows of a task that follow a batch.
 func (s *core) discard(tx transaction, task msgid.Alias, after int64) error {
+	if s.deleted != "" {
+		if err := tx.exec("DELETE FROM "+s.deleted+s.mine(">"), s.db.task.Topology, task.String(), after); err != nil {
+			return err
+		}
+	}
 	return tx.exec("DELETE FROM "+table(s.Held)+s.mine(">"), s.db.task.Topology, task.String(), after)
 }
 
@@ -260,6 +268,11 @@ func (s *held) flush(ctx context.Context) error {
 func (s *held) hold(tx transaction, part span) (fresh bool, err error) {
 	each := append([]string{heldNumber}, s.names()...)
 	err = s.statements(part, false, func(part span) error {
+		if s.gone[part.from] {
+			n, err := s.holdDeletes(tx, part)
+			fresh = n > 0
+			return err
+		}
 		values := s.owner(s.closed.Last + 1)
 		for i := part.from; i < part.to; i++ {
 			values = append(append(values, s.number(i)), s.at(i)...)
@@ -314,14 +327,18 @@ func (s *held) commit(ctx context.Context) error {
 // move moves the batches that are closed.
 func (s *held) move(tx transaction) error {
 	mine, who := s.mine("<="), s.owner(s.closed.Last)
-	if err := s.copy(tx, mine, who); isRefusal(err) {
+	spent, err := s.moveDeletes(tx, s.closed.Last+1, 0)
+	if err == nil {
+		err = s.copy(tx, mine, who)
+	}
+	if isRefusal(err) {
 		return bolt.Permanent(fmt.Errorf("it refuses rows that the checkpoint has: %w: they stand in %s, with %s = '%v' and %s <= %d: put right what is in their way, and start again",
 			errors.Unwrap(err), s.table, heldBy[1], s.db.task.Alias, heldBy[2], s.closed.Last))
 	} else if err != nil {
 		return err
 	}
 	n, err := tx.count("DELETE FROM "+s.table+mine, who...)
-	if err == nil && n != s.closed.Rows {
+	if n += spent; err == nil && n != s.closed.Rows {
 		err = fmt.Errorf("%w: table %s has %d rows of batches %d to %d, and the snapshot counts on %d",
 			ErrLost, s.table, n, s.closed.After+1, s.closed.Last, s.closed.Rows)
 	}

@@ -18,9 +18,12 @@ type rows struct {
 	of     *Config
 	types  []columnType
 	ids    []msgid.ID
-	values []any // row after row, a value for each column
-	row    []any // that was read last
-	last   []any // that the server took last; see othersPass
+	values []any  // row after row, a value for each column
+	gone   []bool // for each row: it deletes its key
+	row    []any  // that was read last
+	last   []any  // that the server took last; see othersPass
+
+	deletes bool // the row that was read last does
 
 	// grouped is set when the task says when to write, and finds a refused row itself; see package gather.
 	grouped bool
@@ -46,8 +49,12 @@ func (f *fields) read(r *rows, t tuple.Tuple) error {
 		}
 		f.of = t.Fields()
 	}
-	r.row = r.row[:0]
+	r.row, r.deletes = r.row[:0], r.of.Delete.holds != nil && r.of.Delete.holds(new(t))
 	for k, i := range f.at {
+		if r.ignores(k) {
+			r.row = append(r.row, nil)
+			continue
+		}
 		v, err := r.types[k].parameter(t.Any(i))
 		if err != nil {
 			return fmt.Errorf("postgres: table %s: column %q: %w", r.of.Table, r.of.Columns[k].Name, err)
@@ -65,7 +72,7 @@ func (r *rows) Gather() int {
 
 // add gathers the row that was read. It reports whether it is time to write.
 func (r *rows) add(id msgid.ID) (full bool) {
-	r.ids = append(r.ids, id)
+	r.ids, r.gone = append(r.ids, id), append(r.gone, r.deletes)
 	r.values = append(r.values, r.row...)
 	return !r.grouped && len(r.ids) >= r.of.Batch
 }
@@ -74,7 +81,7 @@ func (r *rows) at(i int) []any { return r.values[i*len(r.of.Columns):][:len(r.of
 
 func (r *rows) clear() {
 	clear(r.values)
-	r.ids, r.values = r.ids[:0], r.values[:0]
+	r.ids, r.values, r.gone = r.ids[:0], r.values[:0], r.gone[:0]
 }
 
 // A span is the rows from one place to before another.
@@ -86,7 +93,7 @@ func (r *rows) all() span { return span{0, len(r.ids)} }
 const maxStatement = 16 << 20
 
 // statements calls f for parts of a span that each fit into one statement. With distinct no part has a key twice, as far
-// as its bytes tell.
+// as its bytes tell. All rows of a part delete, or none does.
 func (r *rows) statements(s span, distinct bool, f func(span) error) error {
 	keys, size := map[string]bool{}, 0
 	for i := s.from; i < s.to; i++ {
@@ -94,7 +101,7 @@ func (r *rows) statements(s span, distinct bool, f func(span) error) error {
 		if distinct {
 			key = r.keyOf(i)
 		}
-		if keys[key] || size > maxStatement || i-s.from == r.of.Batch {
+		if keys[key] || size > maxStatement || i-s.from == r.of.Batch || r.gone[i] != r.gone[s.from] {
 			if err := f(span{s.from, i}); err != nil {
 				return err
 			}
@@ -138,10 +145,10 @@ func (r *rows) latest() *rows {
 		keys[i] = r.keyOf(i)
 		last[keys[i]] = i
 	}
-	kept := &rows{of: r.of}
+	kept := &rows{of: r.of, types: r.types}
 	for i, key := range keys {
-		if key == "" || last[key] == i {
-			kept.row = r.at(i)
+		if key == "" || last[key] == i || r.gone[i] {
+			kept.row, kept.deletes = r.at(i), r.gone[i]
 			kept.add(r.ids[i])
 		}
 	}
@@ -153,6 +160,9 @@ func (r *rows) latest() *rows {
 func (r *rows) insert(tx transaction, s span) error {
 	width := len(r.of.Columns)
 	err := r.statements(s, len(r.of.Key) > 0 && len(r.of.Key) < width, func(s span) error {
+		if r.gone[s.from] {
+			return r.delete(tx, s)
+		}
 		return tx.exec(r.of.insert(s.to-s.from), r.values[s.from*width:s.to*width]...)
 	})
 	if err == nil {
@@ -205,6 +215,9 @@ func search(tx transaction, s span, write func(transaction, span) error) (at int
 func (r *rows) reject(ctx context.Context, d *database, i int, refused error) error {
 	if i > 0 {
 		r.last = append(r.last[:0], r.at(i-1)...)
+	}
+	if r.gone[i] && sqlState(refused) == "23503" { // another table refers to the row
+		return r.rejected(i, errors.Unwrap(refused))
 	}
 	if err := r.blame(ctx, d, refused); err != nil {
 		return err

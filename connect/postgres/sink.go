@@ -125,6 +125,9 @@ func (f *values) derive(c *Config) error {
 	if err != nil {
 		return refuse("%w", err)
 	}
+	if err := c.Delete.takes(typ); err != nil {
+		return refuse("%w", err)
+	}
 	var chosen []typedColumn
 	if len(c.Columns) == 0 {
 		if chosen = found; len(found) == 0 {
@@ -132,6 +135,7 @@ func (f *values) derive(c *Config) error {
 		}
 	}
 	for _, want := range c.Columns {
+		found := within(found, want.Field)
 		at := slices.IndexFunc(found, func(col typedColumn) bool {
 			return want.Field != "" && col.field == want.Field || want.Field == "" && col.name == want.Name
 		})
@@ -156,8 +160,12 @@ func (f *values) derive(c *Config) error {
 
 // read makes the row of r the fields of the value in place.
 func (f *values) read(r *rows) error {
-	r.row = r.row[:0]
+	r.row, r.deletes = r.row[:0], r.of.Delete.holds != nil && r.of.Delete.holds(f.place.Addr().Interface())
 	for i, place := range f.columns {
+		if r.ignores(i) {
+			r.row = append(r.row, nil)
+			continue
+		}
 		x, err := r.types[i].field(place)
 		if err != nil {
 			return fmt.Errorf("postgres: table %s: column %q: %w", r.of.Table, r.of.Columns[i].Name, err)
@@ -171,6 +179,20 @@ func (f *values) read(r *rows) error {
 type typedColumn struct {
 	name, field string
 	place       reflect.Value
+}
+
+// within returns the columns of the struct that has the last field of a path, such as "Value.Sum".
+func within(columns []typedColumn, path string) []typedColumn {
+	for _, outer := range columns {
+		if strings.HasPrefix(path, outer.field+".") && outer.place.Kind() == reflect.Struct {
+			inner, _ := columnsOf(outer.place) // without them, the field is reported as missing
+			for i := range inner {
+				inner[i].field = outer.field + "." + inner[i].field
+			}
+			return within(inner, path)
+		}
+	}
+	return columns
 }
 
 // columnsOf returns the columns of the struct at a place.

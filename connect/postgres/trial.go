@@ -60,7 +60,11 @@ func (s *held) tryOut(tx transaction) error {
 	return tx.attempt(false, func() error {
 		if s.rivals != "" {
 			earlier := fmt.Sprintf("%s AND (%s < $3 OR %s < $4) AND (%s)", s.mine("<="), heldBy[2], heldNumber, s.rivals)
-			if err := s.copy(tx, earlier, s.owner(s.closed.Last+1, s.number(0))); isRefusal(err) {
+			_, err := s.moveDeletes(tx, s.closed.Last+1, s.number(0))
+			if err == nil {
+				err = s.copy(tx, earlier, s.owner(s.closed.Last+1, s.number(0)))
+			}
+			if isRefusal(err) {
 				return bolt.Outage(fmt.Errorf("it refuses a row that it would have taken when that was held: %w", errors.Unwrap(err)))
 			} else if err != nil {
 				return err

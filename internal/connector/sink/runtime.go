@@ -56,8 +56,9 @@ type Runtime struct {
 	out      Output
 	moved    bool
 	surveyed bool
-	void     bool // see Void
-	occupied bool // see Occupier
+	void     bool   // see Void
+	occupied bool   // see Occupier
+	remedy   string // see Writer.Remedy
 
 	away    error          // see Away
 	answers map[int]answer // by cell in doubt

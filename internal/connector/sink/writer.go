@@ -40,6 +40,9 @@ type Options struct {
 // those that could not be encoded. At stays where the claim has found it.
 type Writer struct {
 	Positioned
+	// Remedy is for a sink without the option AtLeastOnce. It returns what errors advise instead.
+	Remedy func() string
+
 	opt     Options
 	open    func(bolt.Task) (Conn, error)
 	lasting bolt.Task // for which conn was opened
@@ -93,9 +96,15 @@ func (w *Writer) Prepare(ctx bolt.Context) error {
 	if w.Attach(ctx, "connect", w); w.opt.AtLeastOnce {
 		w.Void()
 	}
+	if w.Remedy != nil {
+		w.remedy = w.Remedy()
+	}
 	w.run, w.retired = w.task.Run, map[int]Conn{}
 	return w.reopen()
 }
+
+// Step returns the present name of the sink's step.
+func (w *Writer) Step() string { return w.task.Alias.Operator }
 
 // reopen opens the output under its lasting name, unless that is done.
 func (w *Writer) reopen() error {

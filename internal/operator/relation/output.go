@@ -45,7 +45,10 @@ type Receiver struct {
 	// both are 1, the row has replaced another.
 	Change func(key []byte, row operator.Ref, was, is, round int64)
 	// Commit ends a round that has had a call, after which the table has so many different rows.
+	// With keys it also ends the first round of each generation.
 	Commit func(rows int)
+	// Serial, unless it is nil, is set to the number of each call before it. Numbers rise by one.
+	Serial *int64
 }
 
 // An outputting is one task of an Output. Its rows are typed and exported, so that the next
@@ -66,6 +69,9 @@ type outputting struct {
 
 // Part returns the part of the task.
 func (o Output) Part(x operator.Host, to Receiver) *operator.Part {
+	if to.Serial == nil {
+		to.Serial = new(int64)
+	}
 	s := &outputting{Output: o, x: x, to: to, coder: newCoder(o.Row), detach: o.Row.Detach(), row: o.Row.Make()}
 	return (&derived{name: o.Name, x: x, kernel: s, waits: true}).part(1)
 }
@@ -84,11 +90,13 @@ func (s *outputting) open(ctx bolt.Context) error {
 }
 
 func (s *outputting) apply(c *changes, first bool) error {
-	if s.calls = number(s.kept, keyBegun, 0) == 0; s.calls {
-		s.kept.Put(keyBegun, 1)
+	*s.to.Serial = number(s.kept, keyBegun, 0) // that of the last call
+	if s.calls = *s.to.Serial == 0; s.calls {
+		*s.to.Serial = c.round&(1<<62-1) + 1 // not 1, which would repeat the numbers of a dropped state
 		s.to.Begin()
 	}
 	if first {
+		s.calls = s.calls || s.NewKey != nil
 		s.sweep(c)
 	}
 	passes := []int64{0}
@@ -109,6 +117,8 @@ func (s *outputting) apply(c *changes, first bool) error {
 		}
 	}
 	if s.calls && !s.x.Failed() {
+		*s.to.Serial++
+		s.kept.Put(keyBegun, *s.to.Serial)
 		s.to.Commit(s.rows.Len())
 	}
 	return nil
@@ -210,5 +220,6 @@ func (s *outputting) set(key []byte, was, is, round int64) {
 		s.copies.Delete(operator.View(key))
 	}
 	s.calls = true
+	*s.to.Serial++
 	s.to.Change(key, s.row, was, is, round-generation(round))
 }
