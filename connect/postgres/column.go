@@ -238,7 +238,10 @@ func (c columnType) time(t time.Time) (any, error) {
 
 // byLibrary returns the text that pgx has for a value in this column, if it has any.
 func (c columnType) byLibrary(v any) (text any, ok bool) {
-	if _, known := c.library.TypeForOID(c.oid); !known || c.array || c.textual || c.json() {
+	if c.array || c.textual || c.json() {
+		return nil, false
+	}
+	if _, known := c.library.TypeForOID(c.oid); !known {
 		return nil, false
 	}
 	b, err := c.library.Encode(c.oid, pgtype.TextFormatCode, v, []byte{})

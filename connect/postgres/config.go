@@ -38,7 +38,7 @@ type Config struct {
 	// "askback_positions".
 	Positions string
 	// Batch is how many tuples go into one transaction at the most; with Hold, into one that writes to Held. Default 500.
-	// It may be changed between two starts from one log.
+	// It may be changed between two starts from one log. A Mirror, whose default is 65,536, stages a larger round in parts.
 	Batch int
 	// Timeout is how long a transaction is tried again, when the database cannot be reached or asks for that, until
 	// the task gives up and begins again. The task does nothing else meanwhile. Default 10 s.

@@ -28,8 +28,8 @@ import (
 //	}))
 //
 // T is a struct, as for Sink. Config.Key is required. Nobody else may insert or delete rows of the
-// target, and at first it must be empty, unless Config.TakeOver is set. Batch has no effect, and
-// Hold, Delete and WriteAgain must not be set.
+// target, and at first it must be empty, unless Config.TakeOver is set. Hold, Delete and WriteAgain
+// must not be set.
 func Mirror[T any](c Config) tables.Mirror[T] { return typedMirror[T]{c} }
 
 type typedMirror[T any] struct{ config Config }
@@ -87,6 +87,7 @@ type mirrorRow struct {
 	Config
 	values
 	unfit error
+	most  int // Config.Batch as it was given
 	key   []reflect.Value
 	plain []bool // for each field of the key: it has no form of its own
 	text  []byte
@@ -94,7 +95,7 @@ type mirrorRow struct {
 
 func newMirrorRow(c Config, place any) *mirrorRow {
 	c.Held = cmp.Or(c.Held, c.Table+"_round")
-	r := &mirrorRow{Config: c, values: values{place: reflect.ValueOf(place).Elem()}}
+	r := &mirrorRow{Config: c, most: c.Batch, values: values{place: reflect.ValueOf(place).Elem()}}
 	switch r.unfit = cmp.Or(r.derive(&r.Config), r.normalize()); {
 	case r.unfit != nil:
 	case len(c.Key) == 0:
@@ -145,14 +146,14 @@ func appendElement(dst []byte, text string) []byte {
 // writer returns the runtime of one task. Its commits set their own time limits.
 func (r *mirrorRow) writer() (w *sink.Writer) {
 	w = sink.NewWriter(func(task bolt.Task) (sink.Conn, error) { return newMirror(r, w, task), r.unfit },
-		sink.Options{Interval: time.Millisecond, Timeout: math.MaxInt64, TakeOver: r.TakeOver})
-	w.Remedy = func() string { return rebuild(w.Step()) }
+		sink.Options{Interval: time.Millisecond, Timeout: math.MaxInt64, MaxRecords: r.most, TakeOver: r.TakeOver})
+	w.Remedy = func() string { return rebuild(w.Step()) + " --restore" }
 	return w
 }
 
-// rebuild is the remedy that makes the next Write a Begin.
+// rebuild is the remedy that makes the next Write a Begin. A failed job keeps its Writes in flight.
 func rebuild(step string) string {
-	return fmt.Sprintf("To have all rows written anew, start with --restore --drop-state %s-rows", step)
+	return fmt.Sprintf("To have all rows written anew, start with --drop-state %s-rows --drop-state %[1]s.in-flight", step)
 }
 
 // putWrite hands the value in the place of a task's mirrorRow to its runtime.

@@ -179,7 +179,7 @@ func (m *mirror) apply(tx transaction, want counts, swaps bool, of func(tables.O
 		case err != nil:
 			return err
 		case n != want[op-tables.Insert]:
-			return m.differs(fmt.Errorf("the job %s %d rows, and that has changed %d: were rows deleted from it or from %s, or does a trigger or policy skip them?",
+			return m.differs(fmt.Errorf("the job %s %d rows, and that has changed %d: someone has deleted rows from it or from %s, or a trigger or policy skips them",
 				[...]string{"inserts", "updates", "deletes"}[op-tables.Insert], want[op-tables.Insert], n, m.of.Held))
 		}
 	}
