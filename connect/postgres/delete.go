@@ -42,16 +42,19 @@ func (d *database) mayDelete(ctx context.Context, c *Config) error {
 	return needs(d.exec(ctx, "EXPLAIN DELETE FROM "+table(c.Table)+" WHERE ROW("+quote(c.Key...)+") IS NULL"), "SELECT and DELETE")
 }
 
-// keys returns a list of the values of Key as the table would store them: rounded, but not cut.
-// Text returns the expression for the text of the k-th one.
+// cast returns the cast that makes a key what the column would store: rounded, but not cut.
+func (c columnType) cast() string {
+	if c.textual {
+		return "::" + c.bare
+	}
+	return "::" + c.declared
+}
+
+// keys returns a list of the values of Key. Text returns the expression for the text of the k-th one.
 func (r *rows) keys(text func(k int) string) string {
 	list := make([]string, len(r.of.Key))
 	for k, name := range r.of.Key {
-		t := r.types[r.of.column(name)]
-		if t.textual {
-			t.declared = t.bare
-		}
-		list[k] = text(k) + "::" + t.declared
+		list[k] = text(k) + r.types[r.of.column(name)].cast()
 	}
 	return strings.Join(list, ", ")
 }

@@ -120,7 +120,7 @@ var errRefusedBefore = errors.New("it was refused before the task was restarted,
 
 // refuseAgain returns the error of the row that was read, which is in a gap.
 func (s *direct) refuseAgain(ctx context.Context, id msgid.ID) error {
-	one := &rows{of: s.rows.of, types: s.types, ids: []msgid.ID{id}, values: s.row, gone: []bool{s.deletes}}
+	one := &rows{of: s.rows.of, types: s.types, ids: []msgid.ID{id}, values: s.row, gone: map[int]bool{0: s.deletes}}
 	if err := one.rehearse(ctx, &s.db, s.position); isRefusal(err) {
 		return one.rejected(0, errors.Unwrap(err))
 	} else if err != nil {

@@ -163,7 +163,7 @@ func putWrite(ctx context.Context, to *sink.Writer, w write, key []byte) error {
 		return err
 	}
 	m := conn.(*mirror)
-	if w.changes() {
+	if w.changes() && m.types != nil { // a debugger's replay has claimed nothing, and commits nothing
 		if err := m.row.encode(&w, key, m.types); err != nil {
 			return bolt.Permanent(fmt.Errorf("postgres: table %s: %w: correct the program. %s", m.of.Table, err, rebuild(to.Step())))
 		}

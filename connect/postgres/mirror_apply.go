@@ -196,9 +196,14 @@ func (m *mirror) statement(op tables.Op, rows string, swaps bool) string {
 		}
 	}
 	for _, name := range c.Key {
-		key = append(key, "t."+quote(name))
+		// ANY leaves the planner only the index. It would hash the whole target for each batch.
+		i, match := c.column(name), "t.%s = ANY (ARRAY[s.c%d%s])"
+		if m.types[i].array {
+			match = "t.%s = s.c%d%s"
+		}
+		key = append(key, fmt.Sprintf(match, quote(name), i, m.types[i].cast()))
 	}
-	found := fmt.Sprintf("%s WHERE (%s) = (%s)", rows, strings.Join(key, ", "), m.keys(func(k int) string { return fmt.Sprint("s.c", c.column(c.Key[k])) }))
+	found := rows + " WHERE " + strings.Join(key, " AND ")
 	switch {
 	case op == tables.Insert:
 		return fmt.Sprintf("INSERT INTO %s (%s) SELECT %s FROM %s", target, quote(c.names()...), strings.Join(values, ", "), rows)

@@ -18,10 +18,10 @@ type rows struct {
 	of     *Config
 	types  []columnType
 	ids    []msgid.ID
-	values []any  // row after row, a value for each column
-	gone   []bool // for each row: it deletes its key
-	row    []any  // that was read last
-	last   []any  // that the server took last; see othersPass
+	values []any        // row after row, a value for each column
+	gone   map[int]bool // the places of the rows that delete their key
+	row    []any        // that was read last
+	last   []any        // that the server took last; see othersPass
 
 	deletes bool // the row that was read last does
 
@@ -72,7 +72,13 @@ func (r *rows) Gather() int {
 
 // add gathers the row that was read. It reports whether it is time to write.
 func (r *rows) add(id msgid.ID) (full bool) {
-	r.ids, r.gone = append(r.ids, id), append(r.gone, r.deletes)
+	if r.deletes {
+		if r.gone == nil {
+			r.gone = map[int]bool{}
+		}
+		r.gone[len(r.ids)] = true
+	}
+	r.ids = append(r.ids, id)
 	r.values = append(r.values, r.row...)
 	return !r.grouped && len(r.ids) >= r.of.Batch
 }
@@ -81,7 +87,8 @@ func (r *rows) at(i int) []any { return r.values[i*len(r.of.Columns):][:len(r.of
 
 func (r *rows) clear() {
 	clear(r.values)
-	r.ids, r.values, r.gone = r.ids[:0], r.values[:0], r.gone[:0]
+	clear(r.gone)
+	r.ids, r.values = r.ids[:0], r.values[:0]
 }
 
 // A span is the rows from one place to before another.
