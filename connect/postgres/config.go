@@ -168,6 +168,8 @@ func (c Config) verify(s bolt.Strategy) error {
 		return err
 	}
 	switch {
+	case c.TakeOver:
+		return fmt.Errorf("postgres: table %s: Config.TakeOver is only for Mirror: remove it", c.Table)
 	case c.Hold && !s.Snapshots:
 		return fmt.Errorf("postgres: table %s: Config.Hold writes rows together with snapshots, and strategy %q takes none of bolts: choose another strategy", c.Table, s.Name)
 	case !c.Hold && !s.Snapshots:

@@ -120,6 +120,9 @@ func (s *core) describe(ctx context.Context) (err error) {
 // proves reports whether the position gets a proof.
 func (s *core) proves() bool { return rules.Rules(s.db.task.Rules).ProvesOutput() }
 
+// TakeOver implements gather.Heir. The field of Config would hide the runtime's method.
+func (s *core) TakeOver(ctx context.Context) error { return s.rt.TakeOver(ctx) }
+
 // Load implements sink.Output.
 func (s *core) Load([]sink.Saved) error {
 	s.name()

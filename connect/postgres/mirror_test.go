@@ -427,6 +427,8 @@ func TestMirrorRefusesItsConfig(t *testing.T) {
 	check(t, verify())
 	_, err := Mirror[row](c).NewKey()(nil, row{})
 	failsWith(t, err, `key "id": it is NULL`)
+	c.TakeOver = true
+	failsWith(t, Sink[row](c).New().(bolt.Verifier).Verify(bolt.Strategy{}), "only for Mirror")
 	c.Hold = true
 	failsWith(t, verify(), "not for a mirror")
 }
