@@ -40,12 +40,22 @@ type Server struct {
 	dir      string
 	as       *syscall.Credential // nil: our own user
 	postgres *proc.Process
+	settings []string
 }
 
 // Start makes a cluster and runs it until the test ends.
 func Start(t testing.TB) *Server {
 	t.Helper()
 	return start(t, (*Server).initdb)
+}
+
+// StartLogical is Start with wal_level=logical, and further settings such as "wal_sender_timeout=1s".
+func StartLogical(t testing.TB, settings ...string) *Server {
+	t.Helper()
+	return start(t, func(s *Server) {
+		s.settings = append([]string{"wal_level=logical"}, settings...)
+		s.initdb()
+	})
 }
 
 // Copy runs a second server with the data that this one has now, as a replica does that is promoted later.
@@ -130,6 +140,9 @@ func (s *Server) Kill() { s.postgres.End(syscall.SIGKILL) }
 // Stop ends the server at once, and returns when its sessions have ended too.
 func (s *Server) Stop() { s.postgres.End(syscall.SIGQUIT) }
 
+// Shutdown ends the server as pg_ctl stop does: it waits for its replication connections.
+func (s *Server) Shutdown() { s.postgres.End(syscall.SIGINT) }
+
 // Again starts the server after Kill, and returns when it takes statements.
 func (s *Server) Again() {
 	s.t.Helper()
@@ -142,6 +155,9 @@ func (s *Server) Again() {
 		cmd := s.command(s.bin+"/postgres", "-D", s.data(), "-k", s.dir, "-p", strconv.Itoa(port),
 			"-c", "listen_addresses=", "-c", "fsync=off", "-c", "max_connections=50", "-c", "shared_buffers=16MB",
 			"-c", "dynamic_shared_memory_type=mmap") // in its directory: a killed server leaves them behind
+		for _, setting := range s.settings {
+			cmd.Args = append(cmd.Args, "-c", setting)
+		}
 		cmd.Stderr, cmd.WaitDelay = &said, time.Second // its sessions may hold stderr for a moment longer
 		p, err := proc.Start(cmd, s.pidFile())
 		must.Do(s.t, err)

@@ -1,0 +1,120 @@
+package follow
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"sync/atomic"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/connect"
+	"github.com/askback/askback/internal/connector/localrun"
+)
+
+// A Config is a postgres.FollowConfig, with the steps that read the source.
+type Config struct {
+	Name              string
+	DSN               func() (string, error)
+	Publication, Slot string
+	NoCopy, Plaintext bool
+	Targets           []Target
+	Err               error // of their declarations
+}
+
+const partition = "log"
+
+var slotName = regexp.MustCompile(`^[a-z0-9_]{0,63}$`)
+
+// An input is one task's access to the database.
+type input struct {
+	*Config
+	task bolt.Task
+
+	monitor  session // of List
+	listings int
+
+	unstored atomic.Pointer[plan]     // one that names a new slot, until a snapshot has it
+	released atomic.Pointer[Position] // the slot may be confirmed up to it
+	cut      atomic.Pointer[func()]   // breaks the connections of the reader
+}
+
+// Open returns the input of a task.
+func (c *Config) Open(task bolt.Task) (connect.Input[Event, Position], error) {
+	switch {
+	case c.Err != nil:
+		return nil, c.Err
+	case c.DSN == nil:
+		return nil, errors.New("postgres: FollowConfig.DSN is missing: give a function that returns the connection string")
+	case !slotName.MatchString(c.Slot):
+		return nil, fmt.Errorf("postgres: FollowConfig.Slot is %q: want up to 63 of a-z, 0-9 and _", c.Slot)
+	case len(c.Targets) == 0 || len(c.Targets) > maxTargets:
+		return nil, fmt.Errorf("postgres: Table and Changes are called %d times for this source: want 1 to %d", len(c.Targets), maxTargets)
+	}
+	return &input{Config: c, task: task}, nil
+}
+
+func (*input) SourceKind() string { return "postgres" }
+
+func (*input) PartitionLabel(string) string { return "the database" }
+
+// List has the lag be that of the slot: the bytes of log that it has not confirmed.
+//
+// It is also called under backpressure, when the reader would not notice that the server waits for
+// it to shut down. Only a new connection learns of a smart shutdown.
+func (in *input) List(ctx context.Context, known connect.Known[Position]) (l connect.Listing[Position], err error) {
+	l.Partitions = []connect.Partition[Position]{{Name: partition}}
+	at := known.Positions[partition]
+	if at.Plan == nil || replays(ctx) {
+		return l, nil
+	}
+	if in.listings++; in.monitor.PgConn == nil || in.monitor.IsClosed() || in.listings%10 == 0 {
+		in.monitor.close()
+		in.monitor, err = in.connect(ctx, "askback", false)
+	}
+	var slot struct{ Lag int64 }
+	if err == nil {
+		err = in.monitor.get(ctx, &slot, "SELECT (pg_current_wal_lsn() - confirmed_flush_lsn)::bigint AS lag FROM pg_replication_slots WHERE slot_name = $1", at.Plan.Slot)
+	}
+	if cut := in.cut.Load(); cut != nil && sqlState(err) == "57P03" {
+		(*cut)()
+	}
+	l.Partitions[0].End = max(1, at.At()+slot.Lag)
+	return l, blame(err)
+}
+
+func replays(ctx context.Context) bool {
+	run := localrun.Of(ctx)
+	return run != nil && run.Replay
+}
+
+func (in *input) Open(ctx context.Context, _ string, at Position) (connect.Reader[Event, Position], error) {
+	if replays(ctx) {
+		return nil, blame(refuse("a replay cannot read a replication slot again: replay the tasks behind the source"))
+	}
+	r := &reader{input: in, at: at}
+	if err := r.open(ctx); err != nil {
+		_ = r.Close()
+		return nil, blame(err)
+	}
+	return r, nil
+}
+
+func (in *input) Report(_ context.Context, at map[string]Position) error {
+	if stored, p := at[partition].Plan, in.unstored.Load(); stored != nil && p != nil && stored.Owner == p.Owner {
+		in.unstored.CompareAndSwap(p, nil)
+	}
+	return nil
+}
+
+func (in *input) Release(_ context.Context, at map[string]Position) error {
+	if p := at[partition]; p.Plan != nil {
+		in.released.Store(&p)
+	}
+	return nil
+}
+
+func (in *input) Close() error {
+	in.monitor.close()
+	return nil
+}

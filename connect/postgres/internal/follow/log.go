@@ -1,0 +1,357 @@
+package follow
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/jackc/pglogrepl"
+)
+
+// A log is the part of a reader that reads the slot. It begins anew with each connection.
+type log struct {
+	wire     *wire
+	block    []byte // what is left of it
+	bindings map[uint32][]binding
+
+	// The running transaction.
+	commit  lsn // 0: there is none
+	micros  int64
+	xid     uint32
+	seen    int64 // its messages
+	visible bool  // other sessions see it
+
+	behind  bool // the last transaction was sent long after its commit
+	overdue bool // the next commit ends the round
+
+	old, new tuple
+}
+
+// A binding tells where the rows of the log have the columns of a target.
+type binding struct {
+	*source
+	fields   []int  // -1: they lack it
+	identity []bool // by field: the old row of a change has it
+	key      []int
+	whole    bool // they have all, and the key identifies them
+}
+
+// A tuple has the texts of a row's columns: nil for NULL, or unchanged.
+type tuple [][]byte
+
+// unchanged stands for a large value that an update has left as it was. No text has a zero.
+var unchanged = []byte{0}
+
+func isUnchanged(text []byte) bool { return len(text) == 1 && text[0] == 0 }
+
+var errMessage = errors.New("the server has sent a message that is not one of pgoutput")
+
+// dial begins to stream. The server would silently skip to where the slot is, so that is checked
+// again when no one else can move it.
+func (r *reader) dial(ctx context.Context) error {
+	p := r.at.Plan
+	if _, err := r.freeSlot(ctx); err != nil {
+		return err
+	}
+	conn, err := r.connectAs(ctx, true)
+	if err != nil {
+		return err
+	}
+	names := "publication_names '" + strings.ReplaceAll(quote(r.Publication), "'", "''") + "'"
+	err = pglogrepl.StartReplication(ctx, conn.PgConn, quote(p.Slot), r.at.LSN, pglogrepl.StartReplicationOptions{Mode: pglogrepl.LogicalReplication, PluginArgs: []string{"proto_version '1'", names}})
+	var s slot
+	if err == nil {
+		s, err = r.db.slot(ctx, p.Slot)
+	}
+	if err == nil && s.Confirmed > r.at.LSN {
+		err = fmt.Errorf("another reader has moved slot %s", p.Slot)
+	}
+	if err != nil {
+		conn.close()
+		return err
+	}
+	r.cutting(r.db, conn)
+	r.log = log{bindings: map[uint32][]binding{}, wire: newWire(conn, func() lsn {
+		if at := r.released.Load(); at != nil && at.Plan.Owner == p.Owner && at.LSN >= s.Confirmed {
+			return at.LSN
+		}
+		return 0
+	})}
+	return nil
+}
+
+func (r *reader) hangUp() {
+	if r.wire != nil {
+		r.wire.close()
+	}
+	r.log = log{}
+}
+
+// readLog reads the messages that have come, until it has a batch of events.
+func (r *reader) readLog(ctx context.Context) error {
+	began, size := time.Now(), 0
+	r.overdue = began.Sub(r.endedAt) >= max(behindPace, r.pace())
+	for r.busy = true; r.wire != nil && len(r.queue) < 1024 && size < chunkBytes; {
+		if len(r.block) == 0 {
+			open := true
+			select {
+			case r.block, open = <-r.wire.blocks:
+			default:
+			}
+			if !open {
+				return r.wire.err
+			}
+		}
+		if len(r.block) == 0 {
+			if r.busy = false; r.mayEnd() && time.Since(r.endedAt) >= r.pace() {
+				return r.end(ctx)
+			}
+			return nil
+		}
+		n := 4 + int(binary.BigEndian.Uint32(r.block))
+		m := r.block[4:n]
+		r.block, size = r.block[n:], size+n
+		switch {
+		case len(m) == 18 && m[0] == 'k':
+			if r.commit == 0 {
+				r.pass(lsn(binary.BigEndian.Uint64(m[1:])))
+			}
+		case len(m) < 30 || m[0] != 'w':
+			return errMessage
+		default:
+			if err := r.apply(ctx, m[25], m[26:], int64(binary.BigEndian.Uint64(m[17:]))); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// pass notes that all transactions which commit before a place have been read.
+func (r *reader) pass(to lsn) {
+	if r.at.LSN = max(r.at.LSN, to); to > r.at.In {
+		r.at.In, r.at.Rows = 0, 0
+	}
+}
+
+// apply takes one message. We parse rows ourselves, since pglogrepl allocates for each column.
+func (r *reader) apply(ctx context.Context, kind byte, m []byte, sent int64) error {
+	switch kind {
+	case 'B':
+		if len(m) < 20 {
+			return errMessage
+		}
+		at := int64(binary.BigEndian.Uint64(m[8:]))
+		r.commit, r.micros, r.xid = lsn(binary.BigEndian.Uint64(m)), at+epoch, binary.BigEndian.Uint32(m[16:])
+		if r.seen, r.visible, r.behind = 0, false, sent-at > behindPace.Microseconds(); r.at.In != r.commit {
+			r.at.In, r.at.Rows = r.commit, 0
+		}
+	case 'C':
+		if len(m) < 17 {
+			return errMessage
+		}
+		r.commit = 0
+		if r.pass(lsn(binary.BigEndian.Uint64(m[9:]))); r.mayEnd() && (r.overdue || r.pending >= roundRows) {
+			return r.end(ctx)
+		}
+	case 'R':
+		var rel pglogrepl.RelationMessage
+		if err := rel.Decode(m); err != nil {
+			return err
+		}
+		return r.bind(ctx, &rel)
+	case 'I', 'U', 'D', 'T':
+		if r.seen++; r.seen <= r.at.Rows {
+			return nil
+		}
+		if kind == 'T' {
+			return r.truncate(m)
+		}
+		return r.change(ctx, kind, m)
+	}
+	return nil
+}
+
+// awaitCommit waits until SQL sees the running transaction.
+func (r *reader) awaitCommit(ctx context.Context) error {
+	if r.visible {
+		return nil
+	}
+	r.visible = true
+	return r.await(ctx, fmt.Sprintf("transactionid = '%d' AND mode = 'ExclusiveLock'", r.xid))
+}
+
+// bind takes the columns that the next rows of a table have. They may follow a change of the schema.
+func (r *reader) bind(ctx context.Context, rel *pglogrepl.RelationMessage) error {
+	if !slices.ContainsFunc(r.tables, func(t *source) bool { return t.OID == rel.RelationID }) {
+		return nil
+	}
+	if err := r.awaitCommit(ctx); err != nil {
+		return err
+	}
+	if err := r.review(ctx); err != nil || r.wire == nil {
+		return err
+	}
+	find := func(name string) (at int, identifies bool) {
+		at = slices.IndexFunc(rel.Columns, func(c *pglogrepl.RelationMessageColumn) bool { return c.Name == name })
+		return at, at >= 0 && rel.Columns[at].Flags&1 != 0
+	}
+	var all []binding
+	for _, t := range r.tables {
+		if t.OID != rel.RelationID {
+			continue
+		}
+		b := binding{source: t, whole: true}
+		for _, f := range t.Fields {
+			at, identifies := find(f.Column)
+			b.fields, b.identity, b.whole = append(b.fields, at), append(b.identity, identifies), b.whole && at >= 0
+		}
+		for _, name := range t.Key {
+			at, identifies := find(name)
+			if b.whole = b.whole && identifies; at >= 0 {
+				b.key = append(b.key, at)
+			}
+		}
+		all = append(all, b)
+	}
+	r.bindings[rel.RelationID] = all
+	return nil
+}
+
+// wants reports whether the running transaction is news to a target.
+func (r *reader) wants(t *source) bool { return r.commit >= r.at.Plan.Marks[t.index].From }
+
+// add puts a change before the others of its message.
+func (r *reader) add(all *Event, e Event, t *source) {
+	if e.target, e.LSN, e.micros = int32(t.index), uint64(r.commit), r.micros; all.Op != 0 {
+		e.next = new(*all)
+	}
+	*all = e
+}
+
+// done follows a message that changes rows.
+func (r *reader) done(all *Event) {
+	if r.at.Rows = r.seen; all.Op != 0 {
+		r.emit(*all)
+	}
+}
+
+func (r *reader) truncate(m []byte) error {
+	var all Event
+	for m = m[min(5, len(m)):]; len(m) >= 4; m = m[4:] {
+		for _, t := range r.tables {
+			if t.OID == binary.BigEndian.Uint32(m) && r.wants(t) {
+				r.add(&all, Event{Op: Truncate}, t)
+			}
+		}
+	}
+	r.done(&all)
+	return nil
+}
+
+// change takes an insert, an update or a delete.
+func (r *reader) change(ctx context.Context, kind byte, m []byte) error {
+	var all Event
+	bindings := r.bindings[binary.BigEndian.Uint32(m)]
+	r.old, r.new = r.old[:0], r.new[:0]
+	for m = m[4:]; len(m) > 0 && len(bindings) > 0; {
+		into := &r.old
+		if m[0] == 'N' {
+			into = &r.new
+		}
+		if m = into.parse(m[1:]); m == nil {
+			return errMessage
+		}
+	}
+	for i := range min(len(r.old), len(r.new)) {
+		if isUnchanged(r.new[i]) && r.old[i] != nil {
+			r.new[i] = r.old[i]
+		}
+	}
+	for i := range bindings {
+		b := &bindings[i]
+		if !r.wants(b.source) {
+			continue
+		}
+		if !b.whole && !b.Stream {
+			warn(ctx, "table %s is copied again: for a time its log has lacked a column or the key", b.Name)
+			r.edit().Marks[b.index].Stage = due
+			r.hangUp()
+			return nil
+		}
+		e, err := r.event(b, kind)
+		if err == nil && !b.Stream && e.Missing != nil && (e.OldKey != nil || r.commit < r.fuzzy) {
+			err = r.fetch(ctx, b.source, &e)
+		}
+		if err != nil {
+			return err
+		}
+		r.add(&all, e, b.source)
+	}
+	r.done(&all)
+	return nil
+}
+
+// event decodes the tuples of a message for a target.
+func (r *reader) event(b *binding, kind byte) (e Event, err error) {
+	switch kind {
+	case 'D':
+		e.Op, e.Key = Delete, r.keyArena.key(r.old, b.key)
+	case 'I':
+		e.Op, e.Key, e.Row = Insert, r.keyArena.key(r.new, b.key), b.rows.new()
+	default:
+		e.Op, e.Key, e.Row = Update, r.keyArena.key(r.new, b.key), b.rows.new()
+		if len(r.old) > 0 && slices.ContainsFunc(b.key, func(c int) bool { return !bytes.Equal(r.old[c], r.new[c]) }) {
+			e.OldKey = r.keyArena.key(r.old, b.key)
+		}
+	}
+	old := r.old
+	if b.Stream && e.Op != Insert {
+		if e.Old = b.rows.new(); len(old) == 0 { // the key is as it was
+			old = r.new
+		}
+	}
+	for i, c := range b.fields {
+		switch {
+		case e.Row == nil:
+		case c < 0 || isUnchanged(r.new[c]):
+			e.Missing = append(e.Missing, b.Fields[i].Name)
+		default:
+			err = b.decode(e.Row, i, r.new[c], e.Key)
+		}
+		if err == nil && e.Old != nil && b.identity[i] && !isUnchanged(old[c]) {
+			err = b.decode(e.Old, i, old[c], e.Key)
+		}
+		if err != nil {
+			break
+		}
+	}
+	return e, err
+}
+
+// parse reads the columns of a row, and returns what follows them; nil if they are cut short.
+func (t *tuple) parse(m []byte) []byte {
+	if len(m) < 2 {
+		return nil
+	}
+	n := binary.BigEndian.Uint16(m)
+	for m = m[2:]; n > 0; n-- {
+		switch {
+		case len(m) > 0 && m[0] == 'n':
+			*t, m = append(*t, nil), m[1:]
+		case len(m) > 0 && m[0] == 'u':
+			*t, m = append(*t, unchanged), m[1:]
+		case len(m) >= 5 && m[0] == 't' && int(binary.BigEndian.Uint32(m[1:])) <= len(m)-5:
+			end := 5 + int(binary.BigEndian.Uint32(m[1:]))
+			*t, m = append(*t, m[5:end]), m[end:]
+		default:
+			return nil
+		}
+	}
+	return m
+}

@@ -1,0 +1,83 @@
+package follow
+
+import (
+	"encoding/base64"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"slices"
+
+	"github.com/jackc/pglogrepl"
+)
+
+type lsn = pglogrepl.LSN
+
+// A position may have 4 KiB as JSON.
+const (
+	maxTargets = 64
+	maxCursor  = 768
+)
+
+// A Position is a place between two events.
+type Position struct {
+	LSN   lsn    `json:"lsn"`             // all transactions that commit before it have been read
+	In    lsn    `json:"in,omitempty"`    // the commit of a transaction that has been read in part
+	Rows  int64  `json:"rows,omitempty"`  // how many of its messages, those of other tables included
+	After []byte `json:"after,omitempty"` // the last key of the table that is being copied
+	Plan  *plan  `json:"plan,omitempty"`
+}
+
+// At returns a number of bytes of the log.
+func (p Position) At() int64 {
+	if p.Plan == nil {
+		return 0
+	}
+	return p.Plan.Shift + int64(p.LSN)
+}
+
+// A plan is the part of a position that seldom changes. Positions share it; see reader.edit.
+type plan struct {
+	Slot        string `json:"slot"`
+	Owner       string `json:"owner"`            // random; it names the connections that may use the slot
+	System      string `json:"system,omitempty"` // of the server; "": the slot is yet to be created
+	Publication uint32 `json:"publication,omitempty"`
+	Shift       int64  `json:"shift,omitempty"` // where the last slot ended, so that At does not fall
+	Ahead       bool   `json:"ahead,omitempty"` // rows were read by SQL since the last end of a round
+	Marks       []mark `json:"tables,omitempty"`
+}
+
+// A mark tells what a target was copied under. It holds checksums.
+type mark struct {
+	Step  uint32
+	Shape uint32 // see relation.mark
+	// A column was rewritten if both have changed. SET NOT NULL changes only the first, VACUUM FULL only the second.
+	Columns, File uint32
+	From          lsn // transactions that commit before it are in the copy
+	Stage         uint8
+}
+
+// The stages of a target.
+const (
+	due = iota
+	copying
+	copied
+)
+
+func (m mark) MarshalText() ([]byte, error) {
+	b, err := binary.Append(nil, binary.BigEndian, m)
+	return base64.RawURLEncoding.AppendEncode(nil, b), err
+}
+
+func (m *mark) UnmarshalText(text []byte) error {
+	b, err1 := base64.RawURLEncoding.AppendDecode(nil, text)
+	_, err2 := binary.Decode(b, binary.BigEndian, m)
+	return errors.Join(err1, err2)
+}
+
+// first returns the first target at a stage, or -1.
+func (p *plan) first(stage uint8) int {
+	return slices.IndexFunc(p.Marks, func(m mark) bool { return m.Stage == stage })
+}
+
+func checksum(of ...any) uint32 { return crc32.ChecksumIEEE(fmt.Appendln(nil, of...)) }

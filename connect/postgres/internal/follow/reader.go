@@ -1,0 +1,254 @@
+package follow
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/askback/askback/connect"
+)
+
+const (
+	roundRows  = 8192                   // a round ends at the first commit after so many events
+	briskPace  = 4 * time.Millisecond   // between two ends, if the reader has caught up
+	behindPace = 100 * time.Millisecond // if it has not
+	heartbeat  = time.Second            // if nothing has changed
+	storedSoon = 30 * time.Second       // a run that stores no snapshots creates its slot after this
+)
+
+// A reader makes the events from a position on. After an error another one begins at the last event that was read.
+type reader struct {
+	*input
+	db      session
+	opened  time.Time
+	started bool // it has taken the slot
+	at      Position
+
+	queue  []queued
+	taken  int
+	failed error // it follows the queue
+
+	server server
+	tables []*source // by target, as are the marks of the plan
+	probe  string    // the prepared one
+	probed string    // its result before the tables were described
+
+	copier
+	log
+	keyArena arena
+
+	unflushed bool // the queue has rows that were read by SQL
+	until     lsn  // no round ends before it
+	fuzzy     lsn  // before it, a table may lack a row that the log updates
+	pending   int  // events since the last end
+	busy      bool // the last step has left work
+	endedAt   time.Time
+	probeTook time.Duration
+}
+
+type queued struct {
+	Event
+	Position
+}
+
+func (r *reader) open(ctx context.Context) (err error) {
+	r.opened = time.Now()
+	if r.db, err = r.connect(ctx, "askback", false); err != nil {
+		return err
+	}
+	r.cutting(r.db)
+	if _, err := r.describe(ctx); err != nil {
+		return err
+	}
+	return r.nameSlot(ctx)
+}
+
+func (r *reader) cutting(all ...session) {
+	r.cut.Store(new(func() {
+		for _, s := range all {
+			_ = s.Conn().Close() // the reader gets the error
+		}
+	}))
+}
+
+// Read implements connect.Reader.
+func (r *reader) Read(ctx context.Context, into *connect.Batch[Event, Position]) error {
+	if r.taken == len(r.queue) && r.failed == nil {
+		clear(r.queue)
+		r.queue, r.taken = r.queue[:0], 0
+		was := r.at
+		if r.failed = r.step(ctx); r.unflushed && r.failed == nil {
+			r.failed = r.flush(ctx)
+		}
+		if r.unflushed {
+			r.queue = nil
+		}
+		if len(r.queue) == 0 && r.failed == nil && (r.at.LSN != was.LSN || r.at.Plan != was.Plan || r.busy) {
+			into.Skip(r.at)
+		}
+	}
+	room, _ := into.Room()
+	for ; r.taken < len(r.queue) && room > 0; r.taken, room = r.taken+1, room-1 {
+		into.Add(r.queue[r.taken].Event, r.queue[r.taken].Position)
+	}
+	if r.taken < len(r.queue) {
+		return nil
+	}
+	return blame(r.failed)
+}
+
+// Wait implements connect.Waiter.
+func (r *reader) Wait(ctx context.Context) error {
+	pause, blocks := 10*time.Millisecond, (chan []byte)(nil)
+	if r.wire != nil {
+		if pause, blocks = heartbeat, r.wire.blocks; r.mayEnd() {
+			pause = time.Until(r.endedAt.Add(r.pace()))
+		}
+	}
+	timer := time.NewTimer(pause)
+	defer timer.Stop()
+	select {
+	case r.block = <-blocks:
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+	return nil
+}
+
+// Close implements io.Closer.
+func (r *reader) Close() error {
+	r.hangUp()
+	r.db.close()
+	return nil
+}
+
+func (r *reader) emit(e Event) {
+	r.queue = append(r.queue, queued{e, r.at})
+	r.pending++
+}
+
+// edit gives the position a plan of its own, which the caller may change until the next event.
+func (r *reader) edit() *plan {
+	p := *r.at.Plan
+	p.Marks, r.at.Plan = slices.Clone(p.Marks), &p
+	return &p
+}
+
+func (r *reader) step(ctx context.Context) error {
+	r.busy = false
+	switch p := r.at.Plan; {
+	case r.unstored.Load() != nil && time.Since(r.opened) < storedSoon:
+		return nil
+	case !r.started:
+		return r.start(ctx)
+	case p.first(copying) >= 0:
+		return r.copyChunk(ctx, r.tables[p.first(copying)])
+	case p.first(due) >= 0:
+		return r.beginCopy(ctx, r.tables[p.first(due)])
+	case r.wire == nil:
+		r.busy = true
+		return r.dial(ctx)
+	}
+	return r.readLog(ctx)
+}
+
+func (r *reader) start(ctx context.Context) error {
+	if err := r.takeSlot(ctx); err != nil {
+		return err
+	}
+	r.started, r.busy = true, true
+	r.unflushed, r.copied = r.at.Plan.Ahead, r.at.Plan.Ahead
+	r.cursor, r.probe = r.at.After, ""
+	return r.review(ctx)
+}
+
+// review compares the catalog with the plan. It hangs up if a table is to be copied.
+func (r *reader) review(ctx context.Context) error {
+	for {
+		var now string
+		if r.probe != "" {
+			began := time.Now()
+			result := r.db.ExecPrepared(ctx, "probe", nil, nil, nil).Read()
+			if result.Err != nil {
+				return result.Err
+			}
+			if now, r.probeTook = string(result.Rows[0][0]), min(time.Since(began), 2*r.probeTook+time.Microsecond); now == r.probed {
+				return nil
+			}
+		}
+		tables, err := r.describe(ctx)
+		if err != nil {
+			return err
+		}
+		if probe := probeFor(tables); probe != r.probe { // the result of the old one says too little
+			if err := r.db.Deallocate(ctx, "probe"); err != nil {
+				return err
+			}
+			if _, err := r.db.Prepare(ctx, "probe", probe, nil); err != nil {
+				return err
+			}
+			r.probe, r.probed = probe, ""
+			continue
+		}
+		r.tables, r.probed = tables, now
+		return r.compare(ctx)
+	}
+}
+
+func (r *reader) compare(ctx context.Context) error {
+	p := r.at.Plan
+	if p.Publication != r.server.Publication {
+		return r.anew("publication %s is not the one that slot %s began with", r.Publication, p.Slot)
+	}
+	var marks []mark
+	for _, t := range r.tables {
+		m := t.mark()
+		i := slices.IndexFunc(p.Marks, func(was mark) bool { return was.Step == m.Step })
+		switch {
+		case i >= 0 && p.Marks[i].Shape == m.Shape && (p.Marks[i].Columns == m.Columns || p.Marks[i].File == m.File):
+			m.From, m.Stage = p.Marks[i].From, p.Marks[i].Stage
+		case i >= 0 && t.Stream:
+			return r.anew("table %s was replaced, or its publication was altered, so the log may lack changes for step %q", t.Name, t.Step)
+		case i >= 0:
+			warn(ctx, "table %s is copied again: its columns, its partitions, its publication or the type %v have changed", t.Name, t.Type)
+		}
+		if t.Stream && r.NoCopy {
+			m.Stage = copied
+		}
+		marks = append(marks, m)
+	}
+	if !slices.Equal(marks, p.Marks) {
+		r.edit().Marks = marks
+	}
+	if r.at.Plan.first(due) >= 0 {
+		r.hangUp()
+	}
+	return nil
+}
+
+// mayEnd reports whether the events so far leave all tables as they were after one transaction.
+func (r *reader) mayEnd() bool { return r.at.In == 0 && r.at.LSN >= r.until && !r.unflushed }
+
+// pace returns the least time between two ends. The probes take a tenth of the time at most.
+func (r *reader) pace() time.Duration {
+	switch {
+	case r.pending == 0:
+		return heartbeat
+	case r.behind:
+		return behindPace
+	}
+	return max(briskPace, 10*r.probeTook)
+}
+
+// end ends a round, unless the catalog has changed.
+func (r *reader) end(ctx context.Context) error {
+	if err := r.review(ctx); err != nil || r.wire == nil {
+		return err
+	}
+	if r.at.Plan.Ahead {
+		r.edit().Ahead = false
+	}
+	r.emit(Event{Op: End})
+	r.pending, r.endedAt, r.overdue = 0, time.Now(), false
+	return nil
+}

@@ -1,0 +1,181 @@
+package follow
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/internal/connector/localrun"
+	"github.com/askback/askback/internal/connector/source/reading"
+)
+
+// A slot is a row of pg_replication_slots.
+type slot struct {
+	There, Lost bool
+	Here        bool // it is for pgoutput in this database
+	PID         int
+	Holder      string // the application_name of PID
+	Confirmed   lsn
+}
+
+func (s session) slot(ctx context.Context, name string) (found slot, err error) {
+	err = s.get(ctx, &found, `SELECT true AS there, wal_status = 'lost' AS lost, plugin = 'pgoutput' AND database = current_database() AS here,
+		active_pid AS pid, (SELECT application_name FROM pg_stat_get_activity(active_pid) WHERE pid = active_pid) AS holder, confirmed_flush_lsn - '0/0' AS confirmed
+		FROM pg_replication_slots WHERE slot_name = $1`, name)
+	return found, err
+}
+
+func dropSQL(slot string) string { return "SELECT pg_drop_replication_slot('" + slot + "')" }
+
+// anew returns the error for a slot that cannot give the changes since the position.
+func (r *reader) anew(format string, args ...any) error {
+	return refuse("%s. To go on, set FollowConfig.Slot to a new name: the job keeps its state and copies its tables again, and streams of changes miss what lies between. "+
+		"If no other job reads the old slot, remove it: %s", fmt.Sprintf(format, args...), dropSQL(r.at.Plan.Slot))
+}
+
+var notInSlotName = regexp.MustCompile(`[^a-z0-9_]`)
+
+// nameSlot begins a plan if the position has none for the configured slot. The slot is created when
+// a snapshot has that plan. So a slot that exists without one is another job's.
+func (r *reader) nameSlot(ctx context.Context) error {
+	was := r.at.Plan
+	if was != nil && cmp.Or(r.Slot, was.Slot) == was.Slot {
+		return nil
+	}
+	name := cmp.Or(r.Slot, notInSlotName.ReplaceAllString(strings.ToLower("askback_"+r.task.Job+"_"+r.Name), "_"))
+	if len(name) > 63 {
+		name = fmt.Sprintf("%s_%08x", name[:54], checksum(name))
+	}
+	if s, err := r.db.slot(ctx, name); err != nil {
+		return err
+	} else if s.There {
+		return refuse("replication slot %s exists, and this job's state does not know it. If another job reads it, set FollowConfig.Slot to another name. "+
+			"If an earlier run has left it, remove it: %s", name, dropSQL(name))
+	}
+	if was != nil {
+		warn(ctx, "the source changes to slot %s. Slot %s keeps WAL for as long as it exists; if no job needs it, remove it: %s", name, was.Slot, dropSQL(was.Slot))
+	}
+	r.at = Position{Plan: &plan{Slot: name, Owner: rand.Text()[:16], Shift: r.at.At()}}
+	r.unstored.Store(r.at.Plan)
+	r.emit(Event{})
+	return nil
+}
+
+// userName returns the application_name of the reader's connections, without the incarnation.
+func (r *reader) userName() string { return "askback " + r.at.Plan.Owner + " " }
+
+func (r *reader) connectAs(ctx context.Context, replication bool) (session, error) {
+	return r.connect(ctx, fmt.Sprint(r.userName(), uint64(r.task.Incarnation)), replication)
+}
+
+// takeSlot makes sure that the slot exists, is free, and has all changes since the position.
+func (r *reader) takeSlot(ctx context.Context) error {
+	p := r.at.Plan
+	s, err := r.freeSlot(ctx)
+	if err == nil && !s.There && p.System == "" {
+		s, err = r.createSlot(ctx)
+	}
+	switch {
+	case err != nil:
+		return err
+	case p.System != "" && (p.System != r.server.System || r.at.LSN > r.server.End):
+		return r.anew("the server is not the one that slot %s was read from, or was put back to an earlier state", p.Slot)
+	case !s.There || !s.Here:
+		return r.anew("this database has no replication slot %s any more: it was dropped, or lost in a failover", p.Slot)
+	case s.Lost:
+		return r.anew("the server has removed WAL that slot %s needs (max_slot_wal_keep_size)", p.Slot)
+	case p.System == "":
+		p = r.edit()
+		p.System, p.Publication, r.at.LSN = r.server.System, r.server.Publication, s.Confirmed
+	case p.Publication != r.server.Publication:
+		return r.anew("publication %s is not the one that slot %s began with", r.Publication, p.Slot)
+	case s.Confirmed > r.at.LSN:
+		behind := fmt.Sprintf("the job's state is at %v, and slot %s has gone on to %v, as after a start from a savepoint or a restore point", r.at.LSN, p.Slot, s.Confirmed)
+		for _, t := range r.Targets {
+			if t.Stream {
+				return r.anew("%s", behind)
+			}
+		}
+		warn(ctx, "%s: all tables are copied again", behind)
+		r.edit().Marks = nil
+		r.at = Position{LSN: s.Confirmed, Plan: r.at.Plan}
+	}
+	return nil
+}
+
+// freeSlot ends the connection of an earlier incarnation, or of this one. One that has confirmed
+// more than this one has read is no zombie: it belongs to the job that our savepoint was taken of.
+func (r *reader) freeSlot(ctx context.Context) (slot, error) {
+	p := r.at.Plan
+	for tries := 0; ; tries++ {
+		s, err := r.db.slot(ctx, p.Slot)
+		if err != nil || s.PID == 0 {
+			return s, err
+		}
+		number, ours := strings.CutPrefix(s.Holder, r.userName())
+		incarnation, _ := strconv.ParseUint(number, 10, 64)
+		if ours && incarnation <= uint64(r.task.Incarnation) && (p.System == "" || s.Confirmed <= r.at.LSN) {
+			err = r.db.get(ctx, new(struct{}), "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE pid = $1 AND application_name = $2", strconv.Itoa(s.PID), s.Holder)
+		}
+		if tries == 50 {
+			err = fmt.Errorf("replication slot %s is read by process %d (%q), and takes one reader: stop that one, or set FollowConfig.Slot to a new name", p.Slot, s.PID, s.Holder)
+		}
+		if err = cmp.Or(err, retry.Sleep(ctx, 10*time.Millisecond)); err != nil {
+			return s, err
+		}
+	}
+}
+
+// createSlot waits for all transactions that are writing.
+func (r *reader) createSlot(ctx context.Context) (slot, error) {
+	name := r.at.Plan.Slot
+	if run := localrun.Of(ctx); run != nil && run.Temporary {
+		run.Service("postgres "+r.Name, func() localrun.Service { return dropper{r.Config, name, reading.TaskOf(ctx)} })
+	}
+	creator, err := r.connectAs(ctx, false)
+	if err != nil {
+		return slot{}, err
+	}
+	defer creator.close()
+	slow := time.AfterFunc(patience, func() { warn(ctx, "creating slot %s waits for transactions that are open: see pg_stat_activity", name) })
+	defer slow.Stop()
+	if err := creator.get(ctx, new(struct{}), "SELECT pg_create_logical_replication_slot($1, 'pgoutput')::text", name); err != nil {
+		return slot{}, fmt.Errorf("create replication slot %s: %w", name, err)
+	}
+	return r.db.slot(ctx, name)
+}
+
+// A dropper removes the slot of a run whose state ends with it.
+type dropper struct {
+	*Config
+	slot string
+	task reading.Task
+}
+
+func (dropper) Drain(context.Context) error { return nil }
+
+func (d dropper) Close() {
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	s, err := d.connect(ctx, "askback", true)
+	defer s.close()
+	if err == nil {
+		err = s.Exec(ctx, "DROP_REPLICATION_SLOT "+quote(d.slot)+" WAIT").Close()
+	}
+	if err != nil && sqlState(err) != "42704" {
+		d.task.Warn("the replication slot keeps WAL until you remove it: "+dropSQL(d.slot), err)
+	}
+}
+
+// patience is how long the database may keep the source waiting before the log says why.
+const patience = 5 * time.Second
+
+func warn(ctx context.Context, format string, args ...any) {
+	reading.TaskOf(ctx).Warn("postgres source", fmt.Errorf(format, args...))
+}

@@ -1,0 +1,68 @@
+package follow
+
+import (
+	"bytes"
+	"encoding/json"
+	"math"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/askback/askback/internal/testkit/must"
+)
+
+// Nothing is dialed here.
+func TestExposed(t *testing.T) {
+	for dsn, want := range map[string]string{
+		"host=127.0.0.1":                      "",
+		"host=/run/postgresql":                "",
+		"host=db.invalid sslmode=verify-full": "",
+		"host=db.invalid sslmode=require":     "db.invalid",
+		"host=localhost,db.invalid":           "db.invalid",
+	} {
+		if got := exposed(must.Get(pgconn.ParseConfig(dsn))); got != want {
+			t.Errorf("%s: %q, want %q", dsn, got, want)
+		}
+	}
+}
+
+func TestLargestPositionIsStored(t *testing.T) {
+	const most = math.MaxUint64
+	p := Position{LSN: most, In: most, Rows: math.MaxInt64, After: bytes.Repeat([]byte{1}, maxCursor), Plan: &plan{
+		Slot: strings.Repeat("s", 63), Owner: strings.Repeat("o", 16), System: strings.Repeat("1", 20), Publication: math.MaxUint32, Shift: math.MaxInt64, Ahead: true,
+		Marks: slices.Repeat([]mark{{1, 2, 3, 4, 5, copied}}, maxTargets),
+	}}
+	var back Position
+	text := must.Get(json.Marshal(p))
+	if must.Do(t, json.Unmarshal(text, &back)); len(text) > 4<<10 || !reflect.DeepEqual(back, p) {
+		t.Errorf("%d bytes come back as %+v", len(text), back)
+	}
+}
+
+func TestValuesThatDoNotFit(t *testing.T) {
+	for _, c := range []struct {
+		into any
+		of   column
+		text string
+	}{
+		{int8(0), column{Base: pgtype.Int4OID}, "128"},
+		{uint(0), column{Base: pgtype.Int4OID}, "-1"},
+		{0, column{Base: pgtype.NumericOID}, "1.50"},
+		{time.Time{}, column{Base: pgtype.TimestamptzOID}, "infinity"},
+		{time.Time{}, column{Base: pgtype.DateOID}, "-infinity"},
+		{time.Second, column{Base: pgtype.IntervalOID}, "1 mon"},
+		{[4]byte{}, column{Base: pgtype.ByteaOID}, `\x00`},
+		{[]int{}, column{Base: pgtype.Int4OID, Array: true}, "{1,NULL}"},
+		{[]int{}, column{Base: pgtype.Int4OID, Array: true}, "{{1},{2}}"},
+	} {
+		v := reflect.New(reflect.TypeOf(c.into))
+		if newDecoder(v.Type().Elem(), c.of)(v.UnsafePointer(), []byte(c.text)) == nil {
+			t.Errorf("%s is taken as the %T %v", c.text, c.into, v.Elem())
+		}
+	}
+}
