@@ -103,6 +103,15 @@ groups:
           summary: "A standby of {{ $labels.topology }} is missing or lags"
           description: "The topology works, but a task that is lost now must read its state first. askback describe has the reason."
 
+      - alert: AskbackSourceBehind
+        expr: max by (topology, operator) (askback_task_source_lag) > 1e9
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Source {{ $labels.operator }} of {{ $labels.topology }} is far behind"
+          description: "Its lag is {{ $value | humanize }}, in its own unit. For PostgreSQL that is bytes of WAL, which the slot keeps on the server's disk."
+
       - alert: AskbackSavepointOld
         expr: max by (topology) (askback_savepoint_age_seconds > 2 * askback_savepoint_interval_seconds)
         for: 5m

@@ -22,6 +22,7 @@ tests:
       - {series: 'askback_topology_standbys{topology="words"}', values: "2x26"}
       - {series: 'askback_topology_ready_standbys{topology="words"}', values: "2x5 1x20"}
       - {series: 'askback_standby_lag_seconds{topology="sums",task="sum.0"}', values: "0x5 60+60x20"}
+      - {series: 'askback_task_source_lag{topology="words",operator="shop",task="shop.0"}', values: "9000x5 2000000000x20"}
       - {series: 'askback_savepoint_age_seconds{topology="words"}', values: "50x5 110+60x20"}
       - {series: 'askback_savepoint_interval_seconds{topology="words"}', values: "60x26"}
       - {series: 'askback_task_starts_total{topology="words",operator="count",task="count.1"}', values: "1x5 2+1x20"}
@@ -49,6 +50,7 @@ tests:
           - {labels: '{alertname="AskbackTopologyProblem", severity="warning"}', value: 1}
           - {labels: '{alertname="AskbackTaskLogFull", severity="warning"}', value: 1}
           - {labels: '{alertname="AskbackStandbyBehind", severity="warning"}', value: 2}
+          - {labels: '{alertname="AskbackSourceBehind", severity="warning"}', value: 1}
           - {labels: '{alertname="AskbackSavepointOld", severity="warning"}', value: 1}
           - {labels: '{alertname="AskbackTaskRestarts", severity="warning"}', value: 1}
           - {labels: '{alertname="AskbackTuplesLost", severity="info"}', value: 1}

@@ -1,7 +1,6 @@
 package follow
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -240,10 +239,10 @@ func (t *relation) column(name string) column {
 func (t *source) mark() mark {
 	shape, versions := []any{t.OID, t.Membership}, []any{}
 	if t.Stream {
-		return mark{Step: checksum(t.Step, "stream"), Shape: checksum(shape...)}
+		return mark{Step: t.id(), Shape: checksum(shape...)}
 	}
 	shape = append(shape, t.Key)
-	for _, name := range slices.SortedFunc(slices.Values(t.read), cmp.Compare) {
+	for _, name := range slices.Sorted(slices.Values(t.read)) {
 		c := t.column(name)
 		shape, versions = append(shape, name, c.Number, c.Type, c.Inner), append(versions, c.Version)
 	}
@@ -257,5 +256,5 @@ func (t *source) mark() mark {
 			shape = append(shape, p.OID, p.File, p.Attach)
 		}
 	}
-	return mark{Step: checksum(t.Step), Shape: checksum(shape...), Columns: checksum(versions...), File: t.File}
+	return mark{Step: t.id(), Shape: checksum(shape...), Columns: checksum(versions...), File: t.File}
 }

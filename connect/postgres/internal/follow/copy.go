@@ -177,6 +177,9 @@ func (t *source) decode(row unsafe.Pointer, field int, text, key []byte) error {
 	if text == nil {
 		remedy = "make the field a pointer or an sql.Null"
 	}
+	if !t.Stream {
+		remedy += ", and start with --drop-state " + t.Step + " to copy the table again"
+	}
 	return refuse("table %s, row (%.200s): column %q does not fit field %s of %v, which is %v: %.200v: %s",
 		t.Name, bytes.ReplaceAll(bytes.TrimSuffix(key, []byte{0}), []byte{0}, []byte(", ")), f.Column, f.Name, t.Type, f.Type, err, remedy)
 }

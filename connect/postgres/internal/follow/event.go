@@ -15,6 +15,8 @@ type Target struct {
 	Stream bool // it passes changes on, and keeps no rows
 }
 
+func (t *Target) id() uint32 { return checksum(t.Step, t.Stream) }
+
 // A Field of a target's type takes a column.
 type Field struct {
 	Column, Name string

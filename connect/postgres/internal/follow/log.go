@@ -103,7 +103,9 @@ func (r *reader) readLog(ctx context.Context) error {
 			case r.block, open = <-r.wire.blocks:
 			default:
 			}
-			if !open {
+			if !open && sqlState(r.wire.err) == "42704" { // the publication had another name then
+				return r.anew("the slot cannot be read: %v", r.wire.err)
+			} else if !open {
 				return r.wire.err
 			}
 		}
@@ -170,7 +172,8 @@ func (r *reader) apply(ctx context.Context, kind byte, m []byte, sent int64) err
 			return nil
 		}
 		if kind == 'T' {
-			return r.truncate(m)
+			r.truncate(m)
+			return nil
 		}
 		return r.change(ctx, kind, m)
 	}
@@ -241,7 +244,7 @@ func (r *reader) done(all *Event) {
 	}
 }
 
-func (r *reader) truncate(m []byte) error {
+func (r *reader) truncate(m []byte) {
 	var all Event
 	for m = m[min(5, len(m)):]; len(m) >= 4; m = m[4:] {
 		for _, t := range r.tables {
@@ -251,7 +254,6 @@ func (r *reader) truncate(m []byte) error {
 		}
 	}
 	r.done(&all)
-	return nil
 }
 
 // change takes an insert, an update or a delete.

@@ -11,10 +11,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/askback/askback"
 	"github.com/askback/askback/connect/postgres"
 	"github.com/askback/askback/internal/testkit/pgtest"
 	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/stream"
+	"github.com/askback/askback/table"
 )
 
 const partitions = `CREATE TABLE t (id int PRIMARY KEY, n int NOT NULL) PARTITION BY RANGE (id);
@@ -76,6 +78,13 @@ func TestUpgrades(t *testing.T) {
 	j := w.start(into[pair](v))
 	j.shows(v, pairsText)
 	j.stop()
+	w.start(func(db *postgres.Database) { // it fails on probation, and the old program goes on
+		watch(v, "view", table.Map(postgres.Table[pair](db, "t"), "bug", func(pair) pair { panic("a bug") }), plain)
+	}).fails("a bug")
+	w.exec("DELETE FROM t WHERE id = 2")
+	j = w.start(into[pair](v))
+	j.shows(v, pairsText)
+	j.stop()
 	w.exec("UPDATE t SET n = 11 WHERE id = 1", "ALTER TABLE t ADD tag text DEFAULT 'new'", `ALTER PUBLICATION askback ADD TABLE "S".u`)
 	type wider struct {
 		ID, N int64
@@ -87,8 +96,8 @@ func TestUpgrades(t *testing.T) {
 	})
 	j.shows(v, "SELECT concat_ws(' ', id, n, tag) FROM t")
 	j.shows(u, "SELECT '5 5'")
-	if got := v.rounds(); len(got) != 2 {
-		t.Errorf("the rounds are %q, want two", got)
+	if got := v.rounds(); len(got) != 3 {
+		t.Errorf("the rounds are %q, want three", got)
 	}
 }
 
@@ -168,7 +177,7 @@ func TestNullInPlainField(t *testing.T) {
 	j := w.start(into[pair](v))
 	j.shows(v, pairsText)
 	w.exec("UPDATE t SET n = NULL WHERE id = 2")
-	j.fails(`table t, row (2): column "n"`, "it is NULL: make the field a pointer")
+	j.fails(`table t, row (2): column "n"`, "it is NULL: make the field a pointer", "--drop-state t")
 	type mended struct {
 		ID int64
 		N  *int64
@@ -176,7 +185,7 @@ func TestNullInPlainField(t *testing.T) {
 	v = newView()
 	w.start(func(db *postgres.Database) {
 		watch(v, "mended", postgres.Table[mended](db, "t"), asJSON)
-	}, dropped("view")).shows(v, `VALUES ('{"ID":1,"N":10}'), ('{"ID":2,"N":null}')`)
+	}, askback.WithDropState("view"), askback.WithDropState("t")).shows(v, `VALUES ('{"ID":1,"N":10}'), ('{"ID":2,"N":null}')`)
 }
 
 func TestChanges(t *testing.T) {
@@ -222,7 +231,7 @@ func TestCheckPrintsWhatIsMissing(t *testing.T) {
 	mend := func(with ...string) {
 		t.Helper()
 		_, script, _ := strings.Cut(w.start(into[pair](v)).fails(with...), "start again:\n")
-		w.exec(slices.DeleteFunc(strings.Split(script, "\n"), func(line string) bool { return !strings.Contains(line, ";") })...)
+		w.exec(slices.DeleteFunc(strings.Split(script, "\n"), func(line string) bool { return line == "" || line[0] > 'Z' })...)
 	}
 	mend("ALTER ROLE reader REPLICATION;", "GRANT SELECT ON t TO reader;", "BYPASSRLS", "REPLICA IDENTITY DEFAULT", `CREATE PUBLICATION "askback" FOR TABLE t`)
 	w.exec("ALTER PUBLICATION askback SET TABLE t WHERE (id > 1); ALTER PUBLICATION askback SET (publish = 'insert')")

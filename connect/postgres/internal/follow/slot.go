@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -98,7 +99,7 @@ func (r *reader) takeSlot(ctx context.Context) error {
 	case s.Confirmed > r.at.LSN:
 		behind := fmt.Sprintf("the job's state is at %v, and slot %s has gone on to %v, as after a start from a savepoint or a restore point", r.at.LSN, p.Slot, s.Confirmed)
 		for _, t := range r.Targets {
-			if t.Stream {
+			if t.Stream && slices.ContainsFunc(p.Marks, func(m mark) bool { return m.Step == t.id() }) {
 				return r.anew("%s", behind)
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"net/http/httptest"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -20,8 +21,6 @@ import (
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/stream"
 )
-
-func dropped(step string) askback.Option { return askback.WithDropState(step) }
 
 // confirms waits until the slot has passed the present end of the log.
 func (j *job) confirms() {
@@ -57,6 +56,7 @@ func TestBackpressure(t *testing.T) {
 	w := newWorld(t, "CREATE TABLE t (id int PRIMARY KEY, note text);"+publish)
 	type row struct{ Note string }
 	var got atomic.Int64
+	var health askback.Health
 	open, stop := context.WithCancel(t.Context())
 	defer stop()
 	w.config.NoCopy = true
@@ -65,10 +65,13 @@ func TestBackpressure(t *testing.T) {
 			<-open.Done()
 			got.Add(1)
 		}))
-	})
+	}, askback.WithHealth(&health))
 	j.answers("SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'", "1")
 	w.exec("INSERT INTO t SELECT i, repeat('x', 1000) FROM generate_series(1, 20000) i")
 	j.answers("SELECT wait_event FROM pg_stat_activity WHERE backend_type = 'walsender'", "WalSenderWriteData")
+	j.until(func() string {
+		return differs(fmt.Sprint("lag above 20 MB: ", lag.Load() > 20e6), "lag above 20 MB: true")
+	})
 	j.answers("SELECT reply_time > '"+w.ask("SELECT (now() + '1 s')::text")+"' FROM pg_stat_replication", "true")
 	w.shutsDown()
 	w.pg.Again()
@@ -99,34 +102,34 @@ func TestLostSlot(t *testing.T) {
 }
 
 func TestSavepointBehindTheSlot(t *testing.T) {
-	w, v := newWorld(t, pairs+publish), newView()
-	j := w.start(into[pair](v))
+	w, v, then := newWorld(t, pairs+publish), newView(), newView()
+	both := func(db *postgres.Database) {
+		into[pair](v)(db)
+		stream.To(postgres.Changes[pair](db, "t"), "out", each[postgres.Change[pair]](func(postgres.Change[pair]) {}))
+	}
+	j := w.start(both)
 	j.shows(v, pairsText)
 	j.stop()
-	saved, file, then := must.Get(jobdir.Open(t.Context(), w.dir)), filepath.Join(t.TempDir(), "savepoint"), newView()
+	saved, file := must.Get(jobdir.Open(t.Context(), w.dir)), filepath.Join(t.TempDir(), "savepoint")
 	must.Get(saved.Save(t.Context(), savepoint.File(file)))
 	must.Do(t, saved.Close())
 	maps.Copy(then.rows, v.rows)
-	j = w.start(into[pair](v))
+	j = w.start(both)
 	w.exec("DELETE FROM t WHERE id = 1")
 	j.confirms()
 
 	w.dir = t.TempDir()
 	holder := w.ask("SELECT active_pid FROM pg_replication_slots")
-	twin := w.start(into[pair](then), askback.WithSavepoint(file))
+	twin := w.start(both, askback.WithSavepoint(file))
 	twin.until(func() string {
 		return differs(fmt.Sprint(strings.Contains(w.said.String(), "takes one reader")), "true")
 	})
 	j.answers("SELECT active_pid FROM pg_replication_slots", holder)
 	j.stop()
-	twin.shows(then, pairsText)
-	twin.stop()
+	twin.fails("has gone on to", "FollowConfig.Slot") // its stream would have a gap
 
 	w.dir = t.TempDir()
-	w.start(func(db *postgres.Database) {
-		into[pair](newView())(db)
-		stream.To(postgres.Changes[pair](db, "t"), "out", each[postgres.Change[pair]](func(postgres.Change[pair]) {}))
-	}, askback.WithSavepoint(file)).fails("has gone on to", "FollowConfig.Slot")
+	w.start(into[pair](then), askback.WithSavepoint(file)).shows(then, pairsText)
 }
 
 func TestSlotOfAnotherJob(t *testing.T) {
