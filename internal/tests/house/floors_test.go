@@ -57,7 +57,7 @@ var house = []string{
 
 	// What a program declares a topology with.
 	"topology", "stream", "table", "format/internal/csv", "format", "format/internal", "format/avro", "format/protobuf", "internal/connector/source", "connect",
-	"connect/postgres/internal/follow", "connect/postgres",
+	"connect/postgres/internal/follow", "connect/postgres", "connect/kafka",
 
 	// Channels and logs.
 	"channel", "internal/transport/pieces", "internal/transport", "internal/checkpoint", "internal/checkpoint/logfile",

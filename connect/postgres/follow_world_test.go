@@ -1,4 +1,4 @@
-package follow_test
+package postgres_test
 
 import (
 	"context"
@@ -14,7 +14,6 @@ import (
 	"time"
 
 	_ "github.com/jackc/pgx/v5/stdlib"
-	"go.uber.org/goleak"
 
 	"github.com/askback/askback"
 	"github.com/askback/askback/connect/postgres"
@@ -24,11 +23,6 @@ import (
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/table"
 )
-
-func TestMain(m *testing.M) {
-	suite.Parallel(6)
-	goleak.VerifyTestMain(m)
-}
 
 // A world is a server, and the directory of a job that follows it.
 type world struct {

@@ -1,4 +1,4 @@
-package follow_test
+package postgres_test
 
 import (
 	"database/sql"
@@ -24,7 +24,7 @@ const partitions = `CREATE TABLE t (id int PRIMARY KEY, n int NOT NULL) PARTITIO
 	CREATE TABLE more (LIKE t INCLUDING ALL); INSERT INTO more VALUES (10, 1); INSERT INTO t VALUES (1, 10), (2, 20);`
 
 // Each statement changes rows without sending them. An update follows it at once, and must not be seen without it.
-func TestSilentChanges(t *testing.T) {
+func TestFollowSilentChanges(t *testing.T) {
 	for name, c := range map[string]struct {
 		schema     string
 		statements []string
@@ -65,7 +65,7 @@ func TestSilentChanges(t *testing.T) {
 	}
 }
 
-func TestRenamedLabel(t *testing.T) {
+func TestFollowRenamedLabel(t *testing.T) {
 	w, v := newWorld(t, "CREATE TYPE mood AS ENUM ('sad'); CREATE TABLE t (id int PRIMARY KEY, moods mood[]); INSERT INTO t VALUES (1, '{sad}');"+publish), newView()
 	j := w.start(into[struct{ Moods []string }](v))
 	j.shows(v, "SELECT '[sad]'")
@@ -73,7 +73,7 @@ func TestRenamedLabel(t *testing.T) {
 	j.shows(v, "SELECT '[blue]'")
 }
 
-func TestUpgrades(t *testing.T) {
+func TestFollowUpgrades(t *testing.T) {
 	w, v, u := newWorld(t, pairs+publish+`CREATE SCHEMA "S"; CREATE TABLE "S".u (id int PRIMARY KEY, n int); INSERT INTO "S".u VALUES (5, 5)`), newView(), newView()
 	j := w.start(into[pair](v))
 	j.shows(v, pairsText)
@@ -102,7 +102,7 @@ func TestUpgrades(t *testing.T) {
 }
 
 // The copy waits for a transaction that has a lock on the table. Meanwhile rows get updates without their large values, and vanish.
-func TestPatchOfRowThatTheCopyNeverSaw(t *testing.T) {
+func TestFollowPatchOfRowThatTheCopyNeverSaw(t *testing.T) {
 	w, v := newWorld(t, `CREATE TABLE t (id int PRIMARY KEY, n int NOT NULL, note text); ALTER TABLE t ALTER note SET STORAGE EXTERNAL;
 		INSERT INTO t SELECT i, 0, `+large+` FROM generate_series(1, 4) i;`+publish), newView()
 	holder, err := w.db.Begin()
@@ -131,7 +131,7 @@ func TestPatchOfRowThatTheCopyNeverSaw(t *testing.T) {
 	}
 }
 
-func TestTypes(t *testing.T) {
+func TestFollowTypes(t *testing.T) {
 	type base struct{ Small int16 }
 	type all struct {
 		base
@@ -172,7 +172,7 @@ func TestTypes(t *testing.T) {
 	j.until(func() string { return strings.TrimPrefix(v.String()+".", want+" again.") })
 }
 
-func TestNullInPlainField(t *testing.T) {
+func TestFollowNullInPlainField(t *testing.T) {
 	w, v := newWorld(t, pairs+publish+"ALTER TABLE t ALTER n DROP NOT NULL"), newView()
 	j := w.start(into[pair](v))
 	j.shows(v, pairsText)
@@ -188,7 +188,7 @@ func TestNullInPlainField(t *testing.T) {
 	}, askback.WithDropState("view"), askback.WithDropState("t")).shows(v, `VALUES ('{"ID":1,"N":10}'), ('{"ID":2,"N":null}')`)
 }
 
-func TestChanges(t *testing.T) {
+func TestFollowChanges(t *testing.T) {
 	w := newWorld(t, `CREATE TABLE t (id int PRIMARY KEY, n int, note text); ALTER TABLE t ALTER note SET STORAGE EXTERNAL; INSERT INTO t VALUES (1, 1, '');`+publish)
 	type row struct {
 		ID, N int64
@@ -225,7 +225,7 @@ truncate t[0 0] [0 0 0] [] true`)
 }
 
 // The SQL that the check prints is all that a new role needs.
-func TestCheckPrintsWhatIsMissing(t *testing.T) {
+func TestFollowCheckPrintsWhatIsMissing(t *testing.T) {
 	w, v := newWorld(t, pairs+"CREATE ROLE reader LOGIN; ALTER TABLE t ENABLE ROW LEVEL SECURITY, REPLICA IDENTITY NOTHING"), newView()
 	w.config.DSN = func() (string, error) { return w.pg.DSN() + " user=reader", nil }
 	mend := func(with ...string) {
@@ -244,7 +244,7 @@ func TestCheckPrintsWhatIsMissing(t *testing.T) {
 	j.shows(v, pairsText)
 }
 
-func TestCheckRefuses(t *testing.T) {
+func TestFollowCheckRefuses(t *testing.T) {
 	suite.System(t)
 	t.Parallel()
 	pg := pgtest.Start(t)

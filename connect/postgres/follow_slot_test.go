@@ -1,4 +1,4 @@
-package follow_test
+package postgres_test
 
 import (
 	"context"
@@ -28,7 +28,7 @@ func (j *job) confirms() {
 	j.answers("SELECT bool_and(confirmed_flush_lsn >= '"+j.ask("SELECT pg_current_wal_lsn()")+"') FROM pg_replication_slots", "true")
 }
 
-func TestIdleTablesKeepNoLogAndShutdownGoesOn(t *testing.T) {
+func TestFollowIdleTablesKeepNoLogAndShutdownGoesOn(t *testing.T) {
 	w, v := newWorld(t, pairs+publish+"CREATE TABLE other (n int)"), newView()
 	j := w.start(into[pair](v))
 	j.shows(v, pairsText)
@@ -52,7 +52,7 @@ func (w *world) shutsDown() {
 	late.Stop()
 }
 
-func TestBackpressure(t *testing.T) {
+func TestFollowBackpressure(t *testing.T) {
 	w := newWorld(t, "CREATE TABLE t (id int PRIMARY KEY, note text);"+publish)
 	type row struct{ Note string }
 	var got atomic.Int64
@@ -70,7 +70,13 @@ func TestBackpressure(t *testing.T) {
 	w.exec("INSERT INTO t SELECT i, repeat('x', 1000) FROM generate_series(1, 20000) i")
 	j.answers("SELECT wait_event FROM pg_stat_activity WHERE backend_type = 'walsender'", "WalSenderWriteData")
 	j.until(func() string {
-		return differs(fmt.Sprint("lag above 20 MB: ", lag.Load() > 20e6), "lag above 20 MB: true")
+		page, lag := httptest.NewRecorder(), 0.0
+		health.Metrics().ServeHTTP(page, httptest.NewRequest("GET", "/metrics", nil))
+		_, line, _ := strings.Cut(page.Body.String(), "\naskback_task_source_lag{")
+		if _, err := fmt.Sscan(line, new(string), &lag); err != nil || lag < 20e6 {
+			return fmt.Sprintf("the lag is %v (%v), want 20 MB", lag, err)
+		}
+		return ""
 	})
 	j.answers("SELECT reply_time > '"+w.ask("SELECT (now() + '1 s')::text")+"' FROM pg_stat_replication", "true")
 	w.shutsDown()
@@ -79,7 +85,7 @@ func TestBackpressure(t *testing.T) {
 	j.until(func() string { return differs(fmt.Sprint(got.Load()), "20000") })
 }
 
-func TestLostSlot(t *testing.T) {
+func TestFollowLostSlot(t *testing.T) {
 	for name, c := range map[string]struct{ lose, want string }{
 		"dropped":     {"SELECT pg_drop_replication_slot('" + slotName + "')", "no replication slot " + slotName},
 		"invalidated": {"SELECT pg_logical_emit_message(true, 'x', repeat('x', 5000000)); SELECT pg_switch_wal(); CHECKPOINT", "max_slot_wal_keep_size"},
@@ -101,7 +107,7 @@ func TestLostSlot(t *testing.T) {
 	}
 }
 
-func TestSavepointBehindTheSlot(t *testing.T) {
+func TestFollowSavepointBehindTheSlot(t *testing.T) {
 	w, v, then := newWorld(t, pairs+publish), newView(), newView()
 	both := func(db *postgres.Database) {
 		into[pair](v)(db)
@@ -132,7 +138,7 @@ func TestSavepointBehindTheSlot(t *testing.T) {
 	w.start(into[pair](then), askback.WithSavepoint(file)).shows(then, pairsText)
 }
 
-func TestSlotOfAnotherJob(t *testing.T) {
+func TestFollowSlotOfAnotherJob(t *testing.T) {
 	w, v := newWorld(t, pairs+publish), newView()
 	j := w.start(into[pair](v))
 	j.shows(v, pairsText)
@@ -148,7 +154,7 @@ func TestSlotOfAnotherJob(t *testing.T) {
 	}
 }
 
-func TestZombieIsEvicted(t *testing.T) {
+func TestFollowZombieIsEvicted(t *testing.T) {
 	w, v := newWorld(t, pairs+publish), newView()
 	j := w.start(into[pair](v))
 	j.shows(v, pairsText)
@@ -167,7 +173,7 @@ func TestZombieIsEvicted(t *testing.T) {
 	}
 }
 
-func TestConfig(t *testing.T) {
+func TestFollowConfig(t *testing.T) {
 	dsn := func(s string) func() (string, error) { return func() (string, error) { return s, nil } }
 	for _, c := range []struct {
 		config  postgres.FollowConfig

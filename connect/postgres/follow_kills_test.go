@@ -1,4 +1,4 @@
-package follow_test
+package postgres_test
 
 import (
 	"context"
@@ -57,7 +57,7 @@ func killer(r *rand.Rand, control chan *faults.Controller) func() {
 }
 
 // Money moves between accounts and banks, accounts change their keys and are replaced, and some have large notes.
-func TestTotalIsConstantUnderKills(t *testing.T) {
+func TestFollowTotalIsConstantUnderKills(t *testing.T) {
 	w := newWorld(t, `CREATE TABLE accounts (id bigint PRIMARY KEY, bank int NOT NULL, cents bigint NOT NULL, note text NOT NULL);
 		ALTER TABLE accounts ALTER note SET STORAGE EXTERNAL;
 		CREATE TABLE banks (id int PRIMARY KEY, cents bigint NOT NULL);
@@ -128,7 +128,7 @@ func TestTotalIsConstantUnderKills(t *testing.T) {
 }
 
 // The sink writes each value once, so its table shows what the source has lost or repeated.
-func TestChangesComeOnceUnderKills(t *testing.T) {
+func TestFollowChangesComeOnceUnderKills(t *testing.T) {
 	w := newWorld(t, `CREATE TABLE t (id int PRIMARY KEY, n int NOT NULL); INSERT INTO t SELECT i, 0 FROM generate_series(1, 10000) i;
 		CREATE TABLE got (place serial, op text, id int, n int);`+publish)
 	type got struct {
