@@ -66,6 +66,7 @@ var faulty = map[string]func() topology.Topology{
 		st := stream.New("late")
 		hits := stream.AssignTime(stream.From(st, "hits", stream.Generate(0, hitAt).Rate(trickle)), "clock", time.Time.UTC, time.Second)
 		stream.Window(stream.KeyBy(hits, time.Time.Minute), stream.Tumbling(time.Second)).DropLate().Count("hourly")
+		stream.Filter(stream.From(st, "backlog", backlog{}), "unread", func(int64) bool { return false })
 		return st
 	},
 	"refuses": func() topology.Topology { // its second argument is a free address, to which it posts
@@ -113,6 +114,15 @@ func (heavy) Snapshot() ([]byte, error) {
 	_, err := r.Read(b)
 	return b, err
 }
+
+// A backlog is a source that is far behind, and stays there.
+type backlog struct{}
+
+func (b backlog) New() stream.Reader[int64]             { return b }
+func (backlog) Next(context.Context, func(int64)) error { return spout.ErrIdle }
+func (backlog) Position(dst []byte) []byte              { return dst }
+func (backlog) Seek([]byte) error                       { return nil }
+func (backlog) Lag() (behind int64, known bool)         { return 2e9, true }
 
 // A prometheus is a real one, with the deployed configuration and rules. A minute of theirs is a second of it.
 type prometheus struct {
@@ -329,7 +339,7 @@ func TestAlertsFire(t *testing.T) {
 	three.Stop(1)
 	p.fire("AskbackDown", "AskbackSupervisorSilent", "AskbackStoreBehind", "AskbackTopologyFailed", "AskbackTopologyShort", "AskbackTopologyProblem",
 		"AskbackTaskLogFull", "AskbackTaskRestarts", "AskbackTuplesLost", "AskbackLateTuplesDropped", "AskbackStandbyBehind", "AskbackSavepointOld",
-		"AskbackDeliveriesRefused")
+		"AskbackDeliveriesRefused", "AskbackSourceBehind")
 	for _, name := range submitted {
 		u.do("kill", name, "--wait", "0s")
 	}
