@@ -1,0 +1,55 @@
+package manual_test
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/askback/askback"
+	"github.com/askback/askback/connect/postgres"
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/pgtest"
+	"github.com/askback/askback/internal/testkit/suite"
+	"github.com/askback/askback/stream"
+	"github.com/askback/askback/table"
+)
+
+func TestConnectPostgresSource(test *testing.T) {
+	suite.System(test)
+	pg := pgtest.StartLogical(test)
+	test.Setenv("SHOP_DSN", pg.DSN())
+	admin := must.Get(sql.Open("pgx", pg.DSN()))
+	defer func() { _ = admin.Close() }()
+	must.Get(admin.Exec(`CREATE TABLE orders AS SELECT 1 AS id; CREATE SCHEMA audit; CREATE TABLE audit.events AS SELECT 2 AS id;
+		ALTER TABLE orders ADD PRIMARY KEY (id); ALTER TABLE audit.events ADD PRIMARY KEY (id); CREATE PUBLICATION askback FOR TABLE orders, audit.events`))
+	type Order struct{ ID int }
+	type Event struct{ ID int }
+	t := stream.New("sales")
+
+	db := postgres.Follow(t, "shop", postgres.FollowConfig{
+		DSN: func() (string, error) { return os.Getenv("SHOP_DSN"), nil },
+	})
+	orders := postgres.Table[Order](db, "orders")         // a table.Table[Order]
+	events := postgres.Changes[Event](db, "audit.events") // a stream of postgres.Change[Event]
+
+	ids, seen := make(chan int, 8), make(chan struct{})
+	stream.Filter(table.Changes(orders, "rows"), "order", func(c table.Change[Order]) bool { ids <- c.Row.ID; return false })
+	stream.Filter(events, "event", func(c postgres.Change[Event]) bool { ids <- c.New.ID; return false })
+	ctx, cancel := context.WithTimeout(test.Context(), time.Minute)
+	defer cancel()
+	go func() {
+		defer close(seen)
+		for sum := 0; sum != 3 && ctx.Err() == nil; {
+			select {
+			case id := <-ids:
+				sum += id
+			case <-ctx.Done():
+			}
+		}
+	}()
+	_, err := askback.Run(ctx, t, askback.WithDrain(seen, 0))
+	must.Do(test, errors.Join(err, ctx.Err()))
+}
