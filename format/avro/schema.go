@@ -27,6 +27,7 @@ type node struct {
 	unit             string // that, or else what its connect.name stands for
 	label            string // either, as the schema has it, also if we do not know it
 	silent           bool   // nothing that we know says what its values mean
+	small            bool   // it is an int16 or an int8 of Kafka Connect
 	precision, scale int
 }
 
@@ -141,7 +142,7 @@ func newNode(s *avro.SchemaNode, space string, named map[string]*node) *node {
 func (n *node) annotate(logical string, props map[string]any) {
 	connect, _ := props["connect.name"].(string)
 	logical = strings.Replace(logical, oddDecimal, "decimal", 1)
-	n.label = cmp.Or(logical, connect)
+	n.label, n.small = cmp.Or(logical, connect), props["connect.type"] != nil
 	if slices.Contains(units[logical].kinds, n.kind) && !units[logical].own {
 		n.logical, n.unit = logical, logical
 	} else if unit := connectUnits[connect]; slices.Contains(units[unit].kinds, n.kind) {

@@ -56,7 +56,7 @@ var house = []string{
 	"internal/operator/lookup", "internal/operator/bag", "internal/operator/relation",
 
 	// What a program declares a topology with.
-	"topology", "stream", "table", "format/internal/csv", "format", "format/internal", "format/avro", "format/protobuf", "internal/connector/source", "connect",
+	"topology", "stream", "table", "format/internal/csv", "format", "format/internal", "format/debezium", "format/avro", "format/protobuf", "internal/connector/source", "connect",
 
 	// Channels and logs.
 	"channel", "internal/transport/pieces", "internal/transport", "internal/checkpoint", "internal/checkpoint/logfile",
