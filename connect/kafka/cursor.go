@@ -34,6 +34,8 @@ type cursor struct {
 	witnessedAt time.Time
 
 	onLoss func(what string) // of one that only probes: see Gone
+	// passes reports whether compaction explains that the log now begins behind the position. It may be nil.
+	passes func(ctx context.Context, high int64) (bool, error)
 }
 
 // A blockage is an open transaction that a partition waits for.
@@ -218,6 +220,14 @@ func (c *cursor) outOfRange(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if c.passes != nil && begins[c.id] > c.at.Offset {
+		if passes, err := c.passes(ctx, ends[c.id]); err != nil {
+			return err
+		} else if passes {
+			c.at = c.at.reset(begins[c.id])
+			return nil
+		}
+	}
 	return c.checkRange(begins[c.id], ends[c.id])
 }
 
@@ -297,7 +307,7 @@ func (c *cursor) lostGoingOn(to position, what, how string) error {
 		return nil
 	}
 	if !c.acceptLoss {
-		return bolt.Permanent(fmt.Errorf("kafka: %s; to go on %s, declare AcceptLoss; if a replay needs the records, "+reading.Restore, what, how))
+		return bolt.Permanent(fmt.Errorf("kafka: %s; to go on %s, declare AcceptLoss; if a replay needs the records, %s%s", what, how, reading.Restore, c.orElse))
 	}
 	slog.Warn("kafka: "+what+"; AcceptLoss goes on", "partition", c.id.String(), "offset", to.Offset)
 	c.at = to

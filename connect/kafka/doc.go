@@ -6,7 +6,8 @@
 //	stream.To(orders, "copy", kafka.Sink(cluster, format.JSON[Order](), "copies"))
 //
 // A Config names a cluster. Source reads the values of records, Records reads whole records, and
-// Sink writes them. KeyedRecords and WithKey give keys a format.
+// Sink writes them. KeyedRecords and WithKey give keys a format. Table and Debezium read a topic as
+// a table, and Mirror writes one; see docs/connect/kafka-tables.md.
 //
 // # How the source reads
 //

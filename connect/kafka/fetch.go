@@ -88,7 +88,7 @@ func (c *consumer) subscribe(id partitionID, l leader, at position) *feed {
 		c.fetchers[l.broker] = from
 		c.fetching.Go(from.run)
 	}
-	f := &feed{id: id, topic: at.Topic, leader: l, from: from, news: make(chan struct{}, 1), next: at.Offset, end: at.End, growth: 1}
+	f := &feed{id: id, topic: at.Topic, leader: l, from: from, news: cmp.Or(c.news, make(chan struct{}, 1)), next: at.Offset, end: at.End, growth: 1}
 	c.feeds[id], from.mine, from.stirred = f, append(from.mine, f), time.Now()
 	routine.Wake(from.wake)
 	return f

@@ -172,9 +172,10 @@ func (p *Producer[T]) TakeOver() *Producer[T] {
 }
 
 // New implements stream.Sink.
-func (p *Producer[T]) New() stream.Writer[T] {
-	o := connect.SinkOptions{Interval: p.interval, Timeout: max(time.Minute, 2*p.timeout), AtLeastOnce: p.atLeastOnce, TakeOver: p.takeOver}
-	return connect.NewSink(p.open, o).New()
+func (p *Producer[T]) New() stream.Writer[T] { return connect.NewSink(p.open, p.sinkOptions()).New() }
+
+func (s *sinkSettings) sinkOptions() connect.SinkOptions {
+	return connect.SinkOptions{Interval: s.interval, Timeout: max(time.Minute, 2*s.timeout), AtLeastOnce: s.atLeastOnce, TakeOver: s.takeOver}
 }
 
 func (p *Producer[T]) open(task bolt.Task) (connect.Output[T, outgoing], error) {

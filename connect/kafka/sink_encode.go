@@ -40,7 +40,11 @@ type outgoing struct {
 }
 
 // Claim implements connect.Output.
-func (o *output[T]) Claim(ctx context.Context) (string, error) { return o.txn.Claim(ctx) }
+func (o *output[T]) Claim(ctx context.Context) (string, error) {
+	stored, err := o.txn.Claim(ctx)
+	position, _, _ := strings.Cut(stored, copyMark) // the sink may have been a mirror
+	return position, err
+}
 
 // Commit implements connect.Output.
 func (o *output[T]) Commit(ctx context.Context, records []outgoing, position string) error {

@@ -42,6 +42,7 @@ type settings struct {
 	untilOffsets map[partitionID]int64
 
 	reportTo                                       string
+	orElse                                         string // a further remedy for records that are gone
 	bounded, compacted, acceptLoss, skipTombstones bool
 	invalid                                        error
 }

@@ -143,13 +143,17 @@ func (w *txnWriter) layout(ctx context.Context, topic string) (t kmsg.MetadataRe
 
 // topicConfigs returns the settings of a topic that matter to a sink.
 func (w *txnWriter) topicConfigs(ctx context.Context, topic string) (map[string]string, error) {
+	return topicConfigs(ctx, w.client, topic, "cleanup.policy", "max.message.bytes")
+}
+
+func topicConfigs(ctx context.Context, client kmsg.Requestor, topic string, names ...string) (map[string]string, error) {
 	configs := map[string]string{}
 	return configs, retryBriefly(ctx, func() error {
 		req := kmsg.NewPtrDescribeConfigsRequest()
 		req.Resources = []kmsg.DescribeConfigsRequestResource{{
-			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, ConfigNames: []string{"cleanup.policy", "max.message.bytes"},
+			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, ConfigNames: names,
 		}}
-		resp, err := req.RequestWith(ctx, w.client)
+		resp, err := req.RequestWith(ctx, client)
 		r, err := theOne(err, func() []kmsg.DescribeConfigsResponseResource { return resp.Resources })
 		if err != nil {
 			return err

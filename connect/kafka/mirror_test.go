@@ -1,0 +1,131 @@
+//go:build unix
+
+package kafka_test
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/askback/askback"
+	"github.com/askback/askback/connect/kafka"
+	"github.com/askback/askback/faults"
+	"github.com/askback/askback/format"
+	"github.com/askback/askback/internal/testkit/kafkatest"
+	"github.com/askback/askback/stream"
+	"github.com/askback/askback/table"
+)
+
+type textRow = kafka.Row[string, string]
+
+func rowSink(b *kafkatest.Broker, topic string) *kafka.Producer[textRow] {
+	return kafka.Sink(configOf(b), format.Func(nil, func(dst []byte, r textRow) ([]byte, error) { return append(dst, r.Value...), nil }), topic).Key(kafka.KeyOf)
+}
+
+func mirroring(b *kafkatest.Broker, from string, to *kafka.Producer[textRow]) *stream.Topology {
+	top := stream.New("mirroring")
+	table.To(kafka.Table(top, "rows", configOf(b), format.Text(), from), "out", kafka.Mirror(to))
+	return top
+}
+
+// mirrors waits until a topic has the rows. No record may repeat what the topic has, as a duplicate would.
+func mirrors(r *reading[string], b *kafkatest.Broker, topic string, want map[string]string) {
+	r.t.Helper()
+	r.until(fmt.Sprint("the topic has ", want), func() bool {
+		got := map[string]string{}
+		for _, record := range b.Committed(topic) {
+			key := string(record.Key)
+			if got[key] == string(record.Value) {
+				r.t.Fatalf("offset %d repeats %q=%q", record.Offset, key, record.Value)
+			}
+			if got[key] = string(record.Value); record.Value == nil {
+				delete(got, key)
+			}
+		}
+		return maps.Equal(got, want)
+	})
+}
+
+func TestTableAndMirrorUnderKills(t *testing.T) {
+	t.Parallel()
+	seed := rand.Uint64()
+	t.Log("seed", seed)
+	b, random := kafkatest.Fake(t, kafkatest.Options{}), rand.New(rand.NewPCG(seed, 0))
+	from, to, want := b.Topic(3, compact), b.Topic(2), map[string]string{}
+	change := func(n int) {
+		for partition := range 3 {
+			var rows []string
+			for range n {
+				key := fmt.Sprint(random.IntN(300)*3 + partition)
+				if delete(want, key); random.IntN(4) > 0 {
+					want[key] = fmt.Sprint(random.Uint64())
+					key += "=" + want[key]
+				}
+				rows = append(rows, key)
+			}
+			b.Produce(rowRecords(from, partition, rows...)...)
+		}
+	}
+	change(3000)
+	r, controllers := newReading[string](t), make(chan *faults.Controller, 1)
+	r.more = []askback.Option{faults.Control(func(c *faults.Controller) { controllers <- c })}
+	r.launch(mirroring(b, from, rowSink(b, to)))
+	c := <-controllers
+	for i, tasks := 0, c.Plan().Tasks; i < 20; i++ {
+		change(100)
+		c.Kill(tasks[i%len(tasks)].Alias)
+		if time.Sleep(time.Duration(random.IntN(60)) * time.Millisecond); i%5 == 4 { // the pause varies where kills fall
+			b.Fake.Compact()
+			mirrors(r, b, to, want)
+		}
+	}
+}
+
+func TestMirrorLacksEarlierRows(t *testing.T) {
+	t.Parallel()
+	sideBySide(t, map[string]string{"another topic": "", "recreated": "recreated", "dropped state": "dropped"}, func(t *testing.T, how string) {
+		b := kafkatest.Fake(t, kafkatest.Options{})
+		from, to, other := b.Topic(1, compact), b.Topic(1), b.Topic(1)
+		putRows(b, from, 0, "a=1")
+		r := newReading[string](t).launch(mirroring(b, from, rowSink(b, to)))
+		mirrors(r, b, to, map[string]string{"a": "1"})
+		switch r.stop(); how {
+		case "recreated":
+			b.Delete(to)
+			b.Create(to, 1)
+			other = to
+		case "dropped":
+			r.more = []askback.Option{askback.WithDropState("out"), askback.WithWriteAgain("out")}
+		}
+		putRows(b, from, 0, "b=1")
+		r.launch(mirroring(b, from, rowSink(b, other))).fails("topic "+other+" does not have the rows", "--drop-state out-rows")
+		r.more = []askback.Option{askback.WithDropState("out-rows")}
+		r.launch(mirroring(b, from, rowSink(b, other))).until("all rows are written", func() bool { return len(b.Committed(other)) == 3 })
+		putRows(b, from, 0, "a")
+		r.until("it goes on", func() bool { return len(b.Committed(other)) == 4 })
+		r.stop()
+	})
+}
+
+// A deploy changes the keys: the old ones are deleted.
+func TestMirrorFollowsNewKeys(t *testing.T) {
+	t.Parallel()
+	b := kafkatest.Fake(t, kafkatest.Options{})
+	from, to := b.Topic(1, compact), b.Topic(1)
+	putRows(b, from, 0, "a=1")
+	var job askback.Job
+	r := newReading[string](t)
+	r.more = []askback.Option{askback.WithJob(&job)}
+	mirrors(r.launch(mirroring(b, from, rowSink(b, to))), b, to, map[string]string{"a": "1"})
+	moveOn(r, &job)
+	mirrors(r.launch(mirroring(b, from, kafka.WithKey(rowSink(b, to), format.JSON[string](), kafka.KeyOf))), b, to, map[string]string{`"a"`: "1"})
+}
+
+func TestMirrorRefusesSinks(t *testing.T) {
+	b := kafkatest.Fake(t, kafkatest.Options{})
+	for want, sink := range map[string]*kafka.Producer[textRow]{"declare Key": rowSink(b, "to").Key(nil), "AtLeastOnce": rowSink(b, "to").AtLeastOnce()} {
+		newReading[string](t).launch(mirroring(b, "from", sink)).fails(want)
+	}
+}

@@ -1,0 +1,187 @@
+package kafka
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"hash/fnv"
+	"io"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/connect"
+	"github.com/askback/askback/internal/connector/source"
+)
+
+// A loader is the source of a table. To package connect the whole topic is one partition, since a
+// clear and the end of a transaction concern all of Kafka's.
+type loader struct {
+	set         *settings
+	step, topic string
+	layout      uint32 // of the rows
+	ends, drops bool
+}
+
+// wholeTopic names that partition.
+const wholeTopic = "topic"
+
+func newLoader(s *settings, step, topic string, row reflect.Type, options []TableOption) *loader {
+	s.topics, s.compacted, s.acceptLoss = []string{topic}, true, slices.Contains(options, AcceptLoss)
+	s.orElse = "; to load the table from what the topic has now, start with --drop-state " + step
+	sum := fnv.New32a()
+	describeType(sum, row, nil)
+	return &loader{s, step, topic, sum.Sum32(), slices.Contains(options, Bounded), slices.Contains(options, DropUndecodable)}
+}
+
+// describeType writes what decides how records become values of a type, so not its name.
+func describeType(w io.Writer, t reflect.Type, above []reflect.Type) {
+	if fmt.Fprint(w, t.Kind(), "("); slices.Contains(above, t) {
+		return
+	}
+	switch t.Kind() {
+	case reflect.Struct:
+		for f := range t.Fields() {
+			if f.IsExported() || f.Anonymous {
+				fmt.Fprintf(w, "%s %q ", f.Name, f.Tag)
+				describeType(w, f.Type, append(above, t))
+			}
+		}
+	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
+		describeType(w, t.Elem(), append(above, t))
+	}
+	fmt.Fprint(w, ")")
+}
+
+func (l *loader) source() *connect.Source[source.InPlace] {
+	return connect.NewSource(func(bolt.Task) (connect.Input[source.InPlace, tablePosition], error) {
+		if err := l.set.check(); err != nil {
+			return nil, err
+		}
+		if _, err := l.set.decoder(partitionID{}); err != nil {
+			return nil, err
+		}
+		c, err := newConsumer(*l.set, 1)
+		if err != nil {
+			return nil, err
+		}
+		c.news, c.lister.ends = make(chan struct{}, 1), map[partitionID]int64{}
+		return &tableInput{l, c}, nil
+	})
+}
+
+// A tablePosition is a place in the events of a table. Snapshots hold it as JSON.
+type tablePosition struct {
+	Count int64 // of the offsets that were passed, and the events that are no record
+	Load  *load // nil before the first clear
+	// Moves are the places of partitions since Load was made. Each record has a position, so they
+	// share one list, of which each has a prefix.
+	Moves []move `json:"-"`
+}
+
+// A load is one reading of a topic from its beginning. One that a position has never changes.
+type load struct {
+	Topic  string  `json:"topic"`
+	Layout uint32  `json:"layout"`
+	Loaded bool    `json:"loaded"` // a transaction has ended
+	Places []place `json:"partitions"`
+}
+
+// A place is how far a load has come in a partition.
+type place struct {
+	position
+	Goal  int64 `json:"goal"`            // the table is loaded at this offset
+	Fresh int64 `json:"fresh"`           // when it had last read all that there was, in Unix milliseconds
+	Doubt int64 `json:"doubt,omitempty"` // a record before this offset may follow one of its key that was missed
+}
+
+type move struct {
+	partition int
+	to        place
+}
+
+// At implements connect.Position.
+func (p tablePosition) At() int64 { return p.Count }
+
+// now returns a copy of the load with the moves.
+func (p tablePosition) now() *load {
+	if p.Load == nil {
+		return nil
+	}
+	l := *p.Load
+	l.Places = slices.Clone(l.Places)
+	for _, m := range p.Moves {
+		l.Places[m.partition] = m.to
+	}
+	return &l
+}
+
+func (p tablePosition) MarshalJSON() ([]byte, error) {
+	return json.Marshal(map[string]any{"count": p.Count, "load": p.now()})
+}
+
+// A tableInput is the task's access to the topic.
+type tableInput struct {
+	*loader
+	c *consumer
+}
+
+// List implements connect.Input.
+func (in *tableInput) List(ctx context.Context, known connect.Known[tablePosition]) (connect.Listing[tablePosition], error) {
+	at := known.Positions[wholeTopic]
+	end := at.Count
+	if l := at.now(); l != nil && l.Topic == in.topic {
+		if m, err := in.c.describe(ctx, time.Now().Add(-time.Second)); err == nil { // the reader shows an outage
+			ids := in.partitions(0, len(l.Places))
+			in.c.updateEnds(ctx, m, ids)
+			for i, id := range ids {
+				end += max(0, in.c.lister.ends[id]-l.Places[i].Offset)
+			}
+		}
+	}
+	return connect.Listing[tablePosition]{Partitions: []connect.Partition[tablePosition]{{Name: wholeTopic, End: end}}, Final: in.ends}, nil
+}
+
+func (l *loader) partitions(from, to int) (ids []partitionID) {
+	for n := from; n < to; n++ {
+		ids = append(ids, partitionID{l.topic, int32(n)})
+	}
+	return ids
+}
+
+// Open implements connect.Input.
+func (in *tableInput) Open(_ context.Context, _ string, at tablePosition) (connect.Reader[source.InPlace, tablePosition], error) {
+	r := &tableReader{tableInput: in, count: at.Count}
+	if !in.reads(at.Load) {
+		return r, nil
+	}
+	r.load = at.now()
+	for _, p := range r.load.Places {
+		if err := r.follow(p); err != nil {
+			return nil, err
+		}
+	}
+	return r, nil
+}
+
+// reads reports whether a load is one of this topic into this type of rows.
+func (l *loader) reads(was *load) bool {
+	return was != nil && was.Topic == l.topic && was.Layout == l.layout
+}
+
+// Resumes implements source.Resumer.
+func (in *tableInput) Resumes(_ string, at any) bool {
+	return !in.ends || !in.reads(at.(*tablePosition).Load)
+}
+
+// Gone implements source.Prober. The reader finds each loss itself, and mends it or fails.
+func (*tableInput) Gone(context.Context, source.Known) (map[string]source.Loss, error) {
+	return nil, nil
+}
+
+// SourceKind implements source.Kinded.
+func (*tableInput) SourceKind() string { return "kafka table" }
+
+// Close implements io.Closer.
+func (in *tableInput) Close() error { return in.c.Close() }
