@@ -90,6 +90,7 @@ func counts(i *executor.Info) Counts {
 		Missed: i.Counters.Missed, Replayed: i.Counters.Replayed, Resent: i.Counters.Resent,
 		Duplicates: i.Counters.Duplicates, Lost: i.Counters.Lost, Snapshots: i.Counters.Snapshots,
 		Reemitted: i.Core.Replayed, Retries: i.Core.Retries, Dead: i.Dead, Dropped: i.Dropped, Late: i.Late, DroppedLate: i.DroppedLate,
+		Unmatched: i.Unmatched,
 	}
 }
 

@@ -84,6 +84,7 @@ type Counts struct {
 	Dropped     uint64 // dropped, as the operator's policy declares; each once, over all restores
 	Late        uint64 // came after their window was closed; each once, over all restores
 	DroppedLate uint64 // of Late, those that were dropped, as the program declares; steps read the others
+	Unmatched   uint64 // found no row in an Enrich; each once, over all restores
 	Snapshots   uint64 // snapshots that became durable
 }
 
@@ -102,6 +103,7 @@ func (c *Counts) Add(other Counts) {
 	c.Dropped += other.Dropped
 	c.Late += other.Late
 	c.DroppedLate += other.DroppedLate
+	c.Unmatched += other.Unmatched
 	c.Snapshots += other.Snapshots
 }
 

@@ -145,6 +145,7 @@ type counts struct {
 	Dropped     uint64 `json:"dropped"`
 	Late        uint64 `json:"late"`
 	DroppedLate uint64 `json:"dropped_late"`
+	Unmatched   uint64 `json:"unmatched"`
 }
 
 type operatorResult struct {
@@ -157,6 +158,7 @@ func countsOf(c askback.Counts) counts {
 	return counts{
 		Consumed: c.Consumed, Emitted: c.Emitted, Missed: c.Missed, Replayed: c.Replayed,
 		Lost: c.Lost, Retries: c.Retries, Dead: c.Dead, Dropped: c.Dropped, Late: c.Late, DroppedLate: c.DroppedLate,
+		Unmatched: c.Unmatched,
 	}
 }
 
@@ -355,7 +357,7 @@ func (s *story) summary(name string, r *askback.Report) {
 	s.lost(r)
 }
 
-// lost prints the tuples that a run lost, and those that came late.
+// lost prints the tuples that a run lost, those that found no row, and those that came late.
 func (s *story) lost(r *askback.Report) {
 	total := r.Totals()
 	if text := losses(r); text != "" {
@@ -364,6 +366,9 @@ func (s *story) lost(r *askback.Report) {
 			what = "dead"
 		}
 		s.line(what, "%s", text)
+	}
+	if total.Unmatched > 0 {
+		s.line("join", "%d found no row (%s)", total.Unmatched, byOperator(r, func(c askback.Counts) uint64 { return c.Unmatched }))
 	}
 	s.eventTime(r)
 }

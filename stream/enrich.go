@@ -27,6 +27,8 @@ type Enriched[K, L, R any] struct {
 // versions of the same time the one that came last counts. A late version, which is on LateRight, is not lost to the table: it counts for
 // the left values that event time had not passed when it came.
 //
+// The report counts the left values that found no row as Unmatched, for Inner and Left alike.
+//
 // A task keeps the versions that a left value may still meet: of each key the last one for good, unless Expire sets a limit or
 // DeleteWhen deletes the row.
 func Enrich[K, L, R any](left Keyed[K, L], table Keyed[K, R]) Enriched[K, L, R] {

@@ -335,9 +335,9 @@ func taskNote(t *status.Task) string {
 	return strings.Join(notes, " · ")
 }
 
-// lostText names the operators that have lost tuples, and those that had late ones; "" if none has.
+// lostText names the operators that have lost tuples, and those that had late or unmatched ones; "" if none has.
 func lostText(all []cluster.LostTuples) string {
-	var lost, late, texts []string
+	var lost, late, unmatched, texts []string
 	for _, l := range all {
 		if l.Dead+l.Dropped > 0 {
 			lost = append(lost, fmt.Sprintf("%s %s dead and %s dropped", l.Operator, numeral.Grouped(l.Dead), numeral.Grouped(l.Dropped)))
@@ -345,12 +345,18 @@ func lostText(all []cluster.LostTuples) string {
 		if l.Late > 0 {
 			late = append(late, fmt.Sprintf("%s %s, %s", l.Operator, numeral.Grouped(l.Late), lateText(l.Late, l.DroppedLate)))
 		}
+		if l.Unmatched > 0 {
+			unmatched = append(unmatched, l.Operator+" "+numeral.Grouped(l.Unmatched))
+		}
 	}
 	if len(lost) > 0 {
 		texts = append(texts, "lost tuples: "+strings.Join(lost, ", "))
 	}
 	if len(late) > 0 {
 		texts = append(texts, "late tuples: "+strings.Join(late, "; "))
+	}
+	if len(unmatched) > 0 {
+		texts = append(texts, "tuples that found no row: "+strings.Join(unmatched, ", "))
 	}
 	return strings.Join(texts, " · ")
 }

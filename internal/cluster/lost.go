@@ -13,15 +13,18 @@ type LostTuples struct {
 	Dropped     uint64 `json:"dropped"`                // given up without a trace
 	Late        uint64 `json:"late,omitempty"`         // came after their window was closed
 	DroppedLate uint64 `json:"dropped_late,omitempty"` // of Late, those that no step reads: only they are lost
+	Unmatched   uint64 `json:"unmatched,omitempty"`    // found no row of a table
 }
 
 // LostBy returns the counts of a task.
 func LostBy(t status.Lost) LostTuples {
-	return LostTuples{Dead: t.Dead, Dropped: t.Dropped, Late: t.Late, DroppedLate: t.DroppedLate}
+	return LostTuples{Dead: t.Dead, Dropped: t.Dropped, Late: t.Late, DroppedLate: t.DroppedLate, Unmatched: t.Unmatched}
 }
 
-// None reports whether there was neither a lost nor a late tuple.
-func (l LostTuples) None() bool { return l.Dead == 0 && l.Dropped == 0 && l.Late == 0 }
+// None reports whether there was no lost, late or unmatched tuple.
+func (l LostTuples) None() bool {
+	return l.Dead == 0 && l.Dropped == 0 && l.Late == 0 && l.Unmatched == 0
+}
 
 // Add adds the counts of other tasks.
 func (l *LostTuples) Add(other LostTuples) {
@@ -29,6 +32,7 @@ func (l *LostTuples) Add(other LostTuples) {
 	l.Dropped += other.Dropped
 	l.Late += other.Late
 	l.DroppedLate += other.DroppedLate
+	l.Unmatched += other.Unmatched
 }
 
 // SumLost adds up the counts of a topology's operators.

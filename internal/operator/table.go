@@ -145,7 +145,7 @@ func Number(name string, get func() int64, take func(int64)) Table {
 
 // Greatest returns the table of a map of numbers that each task of a step has. A task imports the
 // greatest of each: a task that CloseIdle or its clock has moved further has closed what was before.
-// But "late" is a count, and one task gets the sum.
+// But one task gets the sum of a count; see IsCount.
 //
 // An event time that has ended goes on from "last" (see Clock.Ending): the new plan may have live
 // input, and if not, the time ends again.
@@ -172,7 +172,7 @@ func Greatest(h Host, name string, m *state.Map[string, int64]) Table {
 				key = []byte("now")
 			}
 			switch was, ok := m.Peek(key); {
-			case string(key) != "late":
+			case !IsCount(key):
 				if !ok || notes[0] > was {
 					*m.At(key) = notes[0]
 				}

@@ -77,6 +77,16 @@ func (x *Instance) Late() (all, dropped uint64) {
 	return all, dropped
 }
 
+// Unmatched returns how many values have found no row of a table.
+func (x *Instance) Unmatched() (n uint64) {
+	for _, p := range x.steps {
+		if p.Missed != nil {
+			n += p.Missed()
+		}
+	}
+	return n
+}
+
 // OpenWindows returns how many windows are open: one for each key. Windows that overlap share their
 // parts, which are counted in their place.
 func (x *Instance) OpenWindows() (n int) {
@@ -164,6 +174,18 @@ func (h Host) ResetsTime() bool { return h.x.choices.ResetsTime(h.step.Clocks) }
 
 // CountLate counts a late value.
 func (c *Clock) CountLate() { *c.Kept.Entry("late")++ }
+
+// CountUnmatched counts a value that has found no row.
+func (c *Clock) CountUnmatched() { *c.Kept.Entry("unmatched")++ }
+
+// UnmatchedSoFar returns how many were counted.
+func (c *Clock) UnmatchedSoFar() uint64 {
+	n, _ := c.Kept.Get("unmatched")
+	return uint64(n)
+}
+
+// IsCount reports whether a key of Clock.Kept is that of a count, and not of a time.
+func IsCount(key []byte) bool { return string(key) == "late" || string(key) == "unmatched" }
 
 // LateSoFar returns how many were counted.
 func (c *Clock) LateSoFar() uint64 {

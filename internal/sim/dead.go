@@ -29,7 +29,7 @@ func (w *World) judgeLost(s *slot, lost []loss) error {
 		return fmt.Errorf("it has lost %v, and %d more, but must lose none", lost[0].id, len(lost)-1)
 	}
 	got := s.current.core.Lost()
-	got.Late, got.DroppedLate = 0, 0 // they were processed
+	got.Late, got.DroppedLate, got.Unmatched = 0, 0, 0 // they were processed
 	if got != want {
 		return fmt.Errorf("it counts %+v tuples as given up, want %+v", got, want)
 	}

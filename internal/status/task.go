@@ -110,18 +110,20 @@ func (t *Task) AddCounts(earlier *Task) {
 	t.Snapshots.Took += earlier.Snapshots.Took
 }
 
-// Lost counts the tuples that an operator gave up as its program declares, and the late ones.
+// Lost counts the tuples that an operator gave up as its program declares, the late ones, and those that found no row.
 type Lost struct {
 	Dead        uint64 `json:"dead,omitempty"`         // emitted as dead letters
 	Dropped     uint64 `json:"dropped,omitempty"`      // given up without a trace
 	Late        uint64 `json:"late,omitempty"`         // came after their window was closed
 	DroppedLate uint64 `json:"dropped_late,omitempty"` // of Late, those that no step reads
+	Unmatched   uint64 `json:"unmatched,omitempty"`    // found no row of a table
 }
 
 // Raise takes the higher one of each count. A restored task counts less until it has caught up.
 func (l *Lost) Raise(to Lost) {
 	l.Dead, l.Dropped = max(l.Dead, to.Dead), max(l.Dropped, to.Dropped)
 	l.Late, l.DroppedLate = max(l.Late, to.Late), max(l.DroppedLate, to.DroppedLate)
+	l.Unmatched = max(l.Unmatched, to.Unmatched)
 }
 
 // Snapshots adds up the snapshots that became durable; Task.Counters has their number.

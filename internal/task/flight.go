@@ -96,7 +96,7 @@ func (l *landing) plan(was *savepoint.Manifest) error {
 		return s.Settings.Kind == meaning.AssignTime && slices.Contains(choices.Drop, s.Name)
 	})
 	l.clocks = slices.DeleteFunc(l.clocks, func(c heldClock) bool {
-		return c.task != l.cfg.Task.Alias.Index && string(c.Key) != "late" && inflight.Uneven(was, c.was)
+		return c.task != l.cfg.Task.Alias.Index && !operator.IsCount(c.Key) && inflight.Uneven(was, c.was)
 	})
 	return changes.Err()
 }

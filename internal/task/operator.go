@@ -26,12 +26,16 @@ type System interface {
 	Join(plan *topology.Plan, settings recovery.Config) recovery.Tick
 }
 
+// An unmatchedCounter is a bolt.LateCounter that also counts the tuples which found no row of a table.
+type unmatchedCounter interface{ Unmatched() uint64 }
+
 // A resolved is a bolt or a spout with its optional interfaces; nil: it has not that one. No other
 // file of the package asks an operator for its type.
 type resolved struct {
 	made     any // the bolt or the spout
 	closer   io.Closer
 	late     bolt.LateCounter
+	joiner   unmatchedCounter
 	progress spout.Progresser
 	lagger   spout.Lagger
 
@@ -81,6 +85,7 @@ func resolve(s spout.Spout, b bolt.Bolt) resolved {
 	}
 	r.closer, _ = r.made.(io.Closer)
 	r.late, _ = r.made.(bolt.LateCounter)
+	r.joiner, _ = r.made.(unmatchedCounter)
 	r.progress, _ = r.made.(spout.Progresser)
 	r.lagger, _ = r.made.(spout.Lagger)
 

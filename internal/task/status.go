@@ -152,9 +152,13 @@ func (c *Core) Counters() Counters {
 func (c *Core) Lost() Lost {
 	if op := c.op.late; op != nil && !(c.snapshots.disk && c.closed) && c.stateFault() == nil { // its state holds the counts
 		c.late.Late, c.late.DroppedLate = op.Late()
+		if c.op.joiner != nil {
+			c.late.Unmatched = c.op.joiner.Unmatched()
+		}
 	}
 	l := c.lost
 	l.Late, l.DroppedLate = l.Late+c.late.Late, l.DroppedLate+c.late.DroppedLate
+	l.Unmatched += c.late.Unmatched
 	return l
 }
 
@@ -165,6 +169,7 @@ type Lost struct {
 	Dropped     uint64
 	Late        uint64 // came too late, as the operator counts them: a bolt.LateCounter
 	DroppedLate uint64 // of Late, those that the operator dropped; others read the rest
+	Unmatched   uint64 // found no row of a table
 }
 
 // Counters count the messages and calls that a core dropped or repeated. Dropped messages are sent again.

@@ -141,7 +141,7 @@ func big(tasks int) *source {
 		w.Heartbeat.Tasks = append(w.Heartbeat.Tasks, status.Task{
 			Alias: alias, State: "running", Incarnation: 2, Restarts: i, Consumed: n, Emitted: n + 1, Retained: i + 2, StateKeys: i + 9,
 			Marks:    status.Marks{ConsumedMarks: uint64(i + 11), EmittedMarks: uint64(i + 13), AllMarks: true},
-			Lost:     status.Lost{Dead: uint64(i + 3), Dropped: uint64(i + 4), Late: uint64(i + 5)},
+			Lost:     status.Lost{Dead: uint64(i + 3), Dropped: uint64(i + 4), Late: uint64(i + 5), Unmatched: uint64(i + 9)},
 			Counters: recovery.Counters{Missed: n + 6, Replayed: n + 7, Snapshots: uint64(i + 8)},
 		})
 	}

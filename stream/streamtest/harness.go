@@ -314,6 +314,12 @@ func (h *Harness) Late(names ...string) (n uint64) {
 	return h.lost(names).Late
 }
 
+// Unmatched returns how many values have found no row in an Enrich of these operators; without names, of all. A name is as for Kill.
+func (h *Harness) Unmatched(names ...string) (n uint64) {
+	h.t.Helper()
+	return h.lost(names).Unmatched
+}
+
 // lost adds up the counts of some tasks, each once; without names, of all.
 func (h *Harness) lost(names []string) (sum task.Lost) {
 	h.t.Helper()
@@ -330,6 +336,7 @@ func (h *Harness) lost(names []string) (sum task.Lost) {
 			s.lost = s.live.core.Lost()
 		}
 		sum.Dead, sum.Dropped, sum.Late = sum.Dead+s.lost.Dead, sum.Dropped+s.lost.Dropped, sum.Late+s.lost.Late
+		sum.Unmatched += s.lost.Unmatched
 	}
 	return sum
 }

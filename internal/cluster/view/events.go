@@ -16,7 +16,8 @@ type Events struct {
 	DroppedTuples     uint64         `json:"dropped_tuples"`
 	LateTuples        uint64         `json:"late_tuples"`
 	DroppedLateTuples uint64         `json:"dropped_late_tuples"`
-	Losses            []OperatorLoss `json:"losses"` // of operators that have lost tuples, or had late ones
+	UnmatchedTuples   uint64         `json:"unmatched_tuples"` // found no row in an Enrich
+	Losses            []OperatorLoss `json:"losses"`           // of operators that have lost tuples, or had late ones
 	Failure           *Failure       `json:"failure,omitempty"`
 	Events            []Event        `json:"events"`
 }
@@ -29,6 +30,7 @@ type OperatorLoss struct {
 	DroppedTuples     uint64 `json:"dropped_tuples"`
 	LateTuples        uint64 `json:"late_tuples"`
 	DroppedLateTuples uint64 `json:"dropped_late_tuples"`
+	UnmatchedTuples   uint64 `json:"unmatched_tuples"` // found no row in an Enrich
 }
 
 // An Event is one thing that happened. With --follow each is a line of its own.
@@ -69,11 +71,13 @@ func OfEvents(topology string, r *cluster.ExplainReply) *Events {
 	v := &Events{Topology: topology, Losses: each(r.Lost, ofLoss), Failure: ofFailure(r.Failure), Events: each(r.Events, OfEvent)}
 	sum := cluster.SumLost(r.Lost)
 	v.DeadTuples, v.DroppedTuples, v.LateTuples, v.DroppedLateTuples = sum.Dead, sum.Dropped, sum.Late, sum.DroppedLate
+	v.UnmatchedTuples = sum.Unmatched
 	return v
 }
 
 func ofLoss(l *cluster.LostTuples) *OperatorLoss {
-	return &OperatorLoss{Operator: l.Operator, DeadTuples: l.Dead, DroppedTuples: l.Dropped, LateTuples: l.Late, DroppedLateTuples: l.DroppedLate}
+	return &OperatorLoss{Operator: l.Operator, DeadTuples: l.Dead, DroppedTuples: l.Dropped, LateTuples: l.Late, DroppedLateTuples: l.DroppedLate,
+		UnmatchedTuples: l.Unmatched}
 }
 
 // OfEvent returns the view of one event.

@@ -42,6 +42,7 @@ type Summary struct {
 	DroppedTuples     uint64           `json:"dropped_tuples"`
 	LateTuples        uint64           `json:"late_tuples"`         // came after their window was closed
 	DroppedLateTuples uint64           `json:"dropped_late_tuples"` // of late_tuples, those that were dropped; steps read the others
+	UnmatchedTuples   uint64           `json:"unmatched_tuples"`    // found no row in an Enrich
 	Losses            []OperatorLoss   `json:"losses"`              // of operators that have lost tuples, or had late ones
 	Shortage          string           `json:"shortage,omitempty"`  // resources that it lacks, in words
 	Failure           *Failure         `json:"failure,omitempty"`   // the error that failed it
@@ -90,6 +91,7 @@ func OfList(l *cluster.ListReply) *List {
 		}
 		sum := cluster.SumLost(t.Lost)
 		s.DeadTuples, s.DroppedTuples, s.LateTuples, s.DroppedLateTuples = sum.Dead, sum.Dropped, sum.Late, sum.DroppedLate
+		s.UnmatchedTuples = sum.Unmatched
 		s.TaskLog = ofLog(t.Log)
 		v.Topologies = append(v.Topologies, s)
 	}

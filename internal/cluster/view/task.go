@@ -24,6 +24,7 @@ type Task struct {
 	DroppedTuples     uint64            `json:"dropped_tuples"`
 	LateTuples        uint64            `json:"late_tuples"`
 	DroppedLateTuples uint64            `json:"dropped_late_tuples"`
+	UnmatchedTuples   uint64            `json:"unmatched_tuples"`     // found no row in an Enrich
 	RetainedBytes     int               `json:"retained_bytes"`       // kept for resending
 	QueuedBytes       int               `json:"queued_bytes"`         // received and not consumed
 	OpenWindows       int               `json:"open_windows"`         // one for each key; of overlapping windows their common parts
@@ -71,7 +72,7 @@ func ofTask(w *cluster.WorkerStatus, t *status.Task) Task {
 		Task: t.Alias, Supervisor: w.Slot.Supervisor, Slot: w.Slot.Number,
 		State: t.State.Lower(), Incarnation: t.Incarnation, Restarts: t.Restarts,
 		Consumed: t.Consumed, Emitted: t.Emitted, Activity: ofActivity(activity.Sum(t.Activity)),
-		DeadTuples: t.Dead, DroppedTuples: t.Dropped, LateTuples: t.Late, DroppedLateTuples: t.DroppedLate,
+		DeadTuples: t.Dead, DroppedTuples: t.Dropped, LateTuples: t.Late, DroppedLateTuples: t.DroppedLate, UnmatchedTuples: t.Unmatched,
 		RetainedBytes: t.Retained, QueuedBytes: t.Queued,
 		OpenWindows: t.OpenWindows, StateKeys: t.StateKeys, StateBytes: t.StateBytes, SnapshotAt: t.Snapshot,
 		ProcessConsumed: c.Consumed, ProcessEmitted: c.Emitted, ProcessMissed: c.Missed,

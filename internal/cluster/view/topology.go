@@ -37,6 +37,7 @@ type Topology struct {
 	DroppedTuples     *uint64          `json:"dropped_tuples,omitempty"`
 	LateTuples        *uint64          `json:"late_tuples,omitempty"`
 	DroppedLateTuples *uint64          `json:"dropped_late_tuples,omitempty"`
+	UnmatchedTuples   *uint64          `json:"unmatched_tuples,omitempty"`
 	Operators         []Operator       `json:"operators"`
 	Edges             []Edge           `json:"edges"`
 	Warnings          []string         `json:"warnings,omitempty"` // of its plan
@@ -77,6 +78,7 @@ type Operator struct {
 	DroppedTuples     *uint64 `json:"dropped_tuples,omitempty"`
 	LateTuples        *uint64 `json:"late_tuples,omitempty"`
 	DroppedLateTuples *uint64 `json:"dropped_late_tuples,omitempty"`
+	UnmatchedTuples   *uint64 `json:"unmatched_tuples,omitempty"`
 	// Tuples and marks of all its tasks in all processes, each once; left out until the topology is complete.
 	ConsumedTuples *uint64    `json:"consumed_tuples,omitempty"`
 	EmittedTuples  *uint64    `json:"emitted_tuples,omitempty"`
@@ -194,10 +196,12 @@ func PlanID(id uint64) string { return fmt.Sprintf("%016x", id) }
 func (v *Topology) count(lost []cluster.LostTuples) {
 	all := cluster.SumLost(lost)
 	v.DeadTuples, v.DroppedTuples, v.LateTuples, v.DroppedLateTuples = &all.Dead, &all.Dropped, &all.Late, &all.DroppedLate
+	v.UnmatchedTuples = &all.Unmatched
 	for i := range v.Operators {
 		o := &v.Operators[i]
 		its := cluster.LostOf(lost, o.Name)
 		o.DeadTuples, o.DroppedTuples, o.LateTuples, o.DroppedLateTuples = &its.Dead, &its.Dropped, &its.Late, &its.DroppedLate
+		o.UnmatchedTuples = &its.Unmatched
 	}
 }
 

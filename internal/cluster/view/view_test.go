@@ -86,8 +86,8 @@ func TestForms(t *testing.T) {
 	const failed = `{"operator":"split","task":"split.1","message_id":"lines.0>split.1#42","tuple":"line=\"x\"","cause":"no"}`
 	const topology = `{"name":"words","instance":"words-3k9x2m7q","status":"failed","status_changed_at":"2026-11-21T08:00:00Z","reason":"it failed","failure":` + failed + `,` +
 		`"submitted_at":"2026-11-21T08:00:00Z","plan":"0000000000000abc","strategy":"backtrack","durability":"process","program":{"sha256":"ab","size_bytes":9},` +
-		`"workers":1,"dead_tuples":2,"dropped_tuples":5,"late_tuples":7,"dropped_late_tuples":3,"operators":[{"name":"lines","kind":"spout","tasks":1,"dead_tuples":0,"dropped_tuples":0,"late_tuples":0,"dropped_late_tuples":0},` +
-		`{"name":"split","kind":"bolt","tasks":2,"cpu_percent":50,"dead_tuples":2,"dropped_tuples":5,"late_tuples":7,"dropped_late_tuples":3}],"edges":[{"from":"lines","to":"split","grouping":"shuffle"}],` +
+		`"workers":1,"dead_tuples":2,"dropped_tuples":5,"late_tuples":7,"dropped_late_tuples":3,"unmatched_tuples":0,"operators":[{"name":"lines","kind":"spout","tasks":1,"dead_tuples":0,"dropped_tuples":0,"late_tuples":0,"dropped_late_tuples":0,"unmatched_tuples":0},` +
+		`{"name":"split","kind":"bolt","tasks":2,"cpu_percent":50,"dead_tuples":2,"dropped_tuples":5,"late_tuples":7,"dropped_late_tuples":3,"unmatched_tuples":0}],"edges":[{"from":"lines","to":"split","grouping":"shuffle"}],` +
 		`"placement":[{"supervisor":"a","slot":3,"tasks":["lines.0","split.0","split.1"]}],"log_level":{"name":"debug","ends_at":"2026-11-21T08:00:00Z"},` +
 		`"rescale":{"instance":"words-aaaaaaaa","began_at":"2026-11-21T08:00:00Z","tasks":{"lines":4}}}`
 	const uses = `[{"kind":"credit","of":"sink","total_seconds":1,"percent":80},{"kind":"busy","total_seconds":1.5,"percent":20}]`
@@ -98,27 +98,27 @@ func TestForms(t *testing.T) {
 			Workers: []cluster.Process{{Slot: cluster.WorkerSlot{Instance: instance, Supervisor: "a", Number: 3}, State: cluster.ProcessRunning, PID: 17}}}},
 	}
 	r := record() // of a topology that is not complete: its losses are not known
-	unknown := strings.NewReplacer(`"dead_tuples":2,"dropped_tuples":5,"late_tuples":7,"dropped_late_tuples":3,`, "", `,"dead_tuples":0,"dropped_tuples":0,"late_tuples":0,"dropped_late_tuples":0`, "", `,"dead_tuples":2,"dropped_tuples":5,"late_tuples":7,"dropped_late_tuples":3`, "").Replace(topology)
+	unknown := strings.NewReplacer(`"dead_tuples":2,"dropped_tuples":5,"late_tuples":7,"dropped_late_tuples":3,"unmatched_tuples":0,`, "", `,"dead_tuples":0,"dropped_tuples":0,"late_tuples":0,"dropped_late_tuples":0,"unmatched_tuples":0`, "", `,"dead_tuples":2,"dropped_tuples":5,"late_tuples":7,"dropped_late_tuples":3,"unmatched_tuples":0`, "").Replace(topology)
 	for _, c := range []struct {
 		got  any
 		want string
 	}{
 		{view.OfRecord(&r), unknown},
 		{view.OfList(list), `{"leader":"m","epoch":3,"topologies":[{"name":"words","instance":"words-3k9x2m7q","status":"active","submitted_at":"2026-11-21T08:00:00Z",` +
-			`"workers":1,"tasks":3,"healthy_tasks":2,"problems":[],"dead_tuples":2,"dropped_tuples":5,"late_tuples":7,"dropped_late_tuples":3,"losses":[{"operator":"split","dead_tuples":2,"dropped_tuples":5,"late_tuples":7,"dropped_late_tuples":3}]}],"supervisors":[{"name":"a","state":"up","slots":4,"used_slots":1,` +
+			`"workers":1,"tasks":3,"healthy_tasks":2,"problems":[],"dead_tuples":2,"dropped_tuples":5,"late_tuples":7,"dropped_late_tuples":3,"unmatched_tuples":0,"losses":[{"operator":"split","dead_tuples":2,"dropped_tuples":5,"late_tuples":7,"dropped_late_tuples":3,"unmatched_tuples":0}]}],"supervisors":[{"name":"a","state":"up","slots":4,"used_slots":1,` +
 			`"joined_at":"2026-11-21T08:00:00Z","processes":[{"instance":"words-3k9x2m7q","slot":3,"state":"running","pid":17,"restarts":0}]}]}`},
 		{view.OfList(&cluster.ListReply{}), `{"leader":"","epoch":0,"topologies":[],"supervisors":[]}`},
-		{view.OfDescription(description()), `{"topology":` + strings.Replace(topology, `"dropped_late_tuples":3}],"edges"`, `"dropped_late_tuples":3,"activity":`+uses+`}],"edges"`, 1) + `,"workers":[{"supervisor":"a","slot":3,"state":"running","pid":17,"started_at":"2026-11-21T08:00:00Z",` +
+		{view.OfDescription(description()), `{"topology":` + strings.Replace(topology, `"dropped_late_tuples":3,"unmatched_tuples":0}],"edges"`, `"dropped_late_tuples":3,"unmatched_tuples":0,"activity":`+uses+`}],"edges"`, 1) + `,"workers":[{"supervisor":"a","slot":3,"state":"running","pid":17,"started_at":"2026-11-21T08:00:00Z",` +
 			`"last_heartbeat_at":"2026-11-21T08:00:00Z","memory_bytes":100,"sent_messages":7,"restarts":2,"limits":"none","tasks":["split.1","lines.0"]}],` +
 			`"tasks":[{"task":"lines.0","supervisor":"a","slot":3,"state":"unknown","incarnation":0,"restarts":0,"consumed_tuples":0,"emitted_tuples":0,` +
-			`"dead_tuples":0,"dropped_tuples":0,"late_tuples":0,"dropped_late_tuples":0,"retained_bytes":0,"queued_bytes":0,"open_windows":0,"state_keys":0,"state_bytes":0,` + processCounts(0) + `,"activity":[]},{"task":"split.1","supervisor":"a","slot":3,"state":"failed","incarnation":2,"restarts":0,` +
-			`"consumed_tuples":1041,"emitted_tuples":7,"dead_tuples":2,"dropped_tuples":5,"late_tuples":7,"dropped_late_tuples":3,"retained_bytes":10,"queued_bytes":0,"open_windows":0,"state_keys":0,"state_bytes":0,` + processCounts(41) + `,"activity":` + uses + `,"error":"no","failure":` + failed + `}],"problems":[]}`},
-		{view.OfEvents("words", events()), `{"topology":"words","dead_tuples":2,"dropped_tuples":5,"late_tuples":7,"dropped_late_tuples":3,"losses":[{"operator":"split","dead_tuples":2,"dropped_tuples":5,"late_tuples":7,"dropped_late_tuples":3}],` +
+			`"dead_tuples":0,"dropped_tuples":0,"late_tuples":0,"dropped_late_tuples":0,"unmatched_tuples":0,"retained_bytes":0,"queued_bytes":0,"open_windows":0,"state_keys":0,"state_bytes":0,` + processCounts(0) + `,"activity":[]},{"task":"split.1","supervisor":"a","slot":3,"state":"failed","incarnation":2,"restarts":0,` +
+			`"consumed_tuples":1041,"emitted_tuples":7,"dead_tuples":2,"dropped_tuples":5,"late_tuples":7,"dropped_late_tuples":3,"unmatched_tuples":0,"retained_bytes":10,"queued_bytes":0,"open_windows":0,"state_keys":0,"state_bytes":0,` + processCounts(41) + `,"activity":` + uses + `,"error":"no","failure":` + failed + `}],"problems":[]}`},
+		{view.OfEvents("words", events()), `{"topology":"words","dead_tuples":2,"dropped_tuples":5,"late_tuples":7,"dropped_late_tuples":3,"unmatched_tuples":0,"losses":[{"operator":"split","dead_tuples":2,"dropped_tuples":5,"late_tuples":7,"dropped_late_tuples":3,"unmatched_tuples":0}],` +
 			`"failure":` + failed + `,"events":[{"at":"2026-11-21T08:00:00Z","kind":"leader","text":"m leads"},` +
 			`{"at":"2026-11-21T08:00:00Z","kind":"recovered","instance":"words-3k9x2m7q","supervisor":"a","slot":0,"task":"split.1","text":"back","recovery":` +
 			`{"task":"split.1","incarnation":2,"cause":"killed","asked":["lines.0>split.1#1-9,12","a.0>b.0#3"],"missed":10,"replayed":10,"duplicates":0,` +
 			`"detect_seconds":0.003,"start_seconds":0.15,"load_seconds":0,"replay_seconds":0,"total_seconds":0.153}}]}`},
-		{view.OfEvents("", &cluster.ExplainReply{}), `{"dead_tuples":0,"dropped_tuples":0,"late_tuples":0,"dropped_late_tuples":0,"losses":[],"events":[]}`},
+		{view.OfEvents("", &cluster.ExplainReply{}), `{"dead_tuples":0,"dropped_tuples":0,"late_tuples":0,"dropped_late_tuples":0,"unmatched_tuples":0,"losses":[],"events":[]}`},
 	} {
 		var got strings.Builder
 		e := json.NewEncoder(&got)

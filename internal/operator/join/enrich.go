@@ -30,7 +30,7 @@ func (t *table) part() *operator.Part {
 	return &operator.Part{
 		Ports:   []operator.Push{{At: t.value}, {At: t.version}},
 		Prepare: func(ctx bolt.Context) error { return t.open(ctx, t.left.prepare, t.right.prepare) },
-		Late:    t.LateSoFar, Advance: t.advance, End: t.waitsUntil, ByIndex: true,
+		Late:    t.LateSoFar, Missed: t.UnmatchedSoFar, Advance: t.advance, End: t.waitsUntil, ByIndex: true,
 	}
 }
 
@@ -182,7 +182,7 @@ func (t *table) release(m mark) {
 	t.waiting.Delete(m)
 	if row, ok := t.versionAt(t.left.keyer.Text(v), m.At); ok && m.At-row.At <= t.valid && !t.deleted(row) {
 		t.emit(v, t.right.get(row), m.At)
-	} else if t.left.Outer {
+	} else if t.CountUnmatched(); t.left.Outer {
 		t.emit(v, nil, m.At)
 	}
 }

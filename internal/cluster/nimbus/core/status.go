@@ -179,6 +179,9 @@ func (t *topology) summary(now time.Time) string {
 	if l.Late > 0 {
 		lost += fmt.Sprintf("; %d came late, of which %d were dropped", l.Late, l.DroppedLate)
 	}
+	if l.Unmatched > 0 {
+		lost += fmt.Sprintf("; %d found no row", l.Unmatched)
+	}
 	return fmt.Sprintf("all %d tasks complete after %v; they have consumed %d tuples and emitted %d%s",
 		tasks, now.Sub(t.record.Submitted).Round(time.Millisecond), sum.Consumed, sum.Emitted, lost)
 }
