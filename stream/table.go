@@ -63,6 +63,7 @@ func declareStep(d *operator.Declaration) *output {
 	case d.Kind == meaning.TableEnrich:
 		n.ports[1].aside = true
 	case d.Feed != nil:
+		d.Feed.LogsAhead = slices.ContainsFunc(ports[0].edges, func(e edge) bool { return e.from.node.logAhead != nil && *e.from.node.logAhead })
 		n.rounds = t.addSequencer(n, d.Feed)
 	}
 	return out

@@ -96,6 +96,7 @@ func (l Log[E]) TimeBy(of func(E) time.Time) Log[E] {
 //     again at any time. A table that has missed its beginning fails, and does not stay incomplete.
 //   - It ends a transaction soon after each start, an empty one if there is no other, and from then
 //     on at least every few seconds. After a deploy no round is closed before that.
+//   - It is declared LogAhead(true), and Transactions reads it directly.
 func (l Log[E]) Complete() Log[E] {
 	l.feed.Complete = true
 	return l
@@ -107,6 +108,7 @@ func newLog(in untyped, name, owner string, values *operator.Type, has bool) *lo
 	s := step{Name: name, Inputs: []operator.DeclaredInput{{From: in, Type: values}}, Output: l.feed.Records, Feed: &l.feed}
 	s.Make = func(x operator.Host) *operator.Part {
 		f, r := relation.NewFeed(x), l.reading
+		r.Signs = l.feed.Complete && l.feed.LogsAhead
 		for _, t := range l.tables {
 			r.Edits = append(r.Edits, t.edit(f.Editor(t.id, t.keys, t.row)))
 		}

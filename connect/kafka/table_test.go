@@ -236,7 +236,7 @@ func reloadsForNewField(t *testing.T, b *kafkatest.Broker) {
 	}
 	moveOn(w.reading, &job)
 	type point struct{ X, Y int }
-	w.of(shownRows(b, format.JSON[point](), topic)).becomes("a={1 2}")
+	w.of(shownRows(b, format.JSON[point](), topic)).was("a={1}", "a={1 2}")
 }
 
 func refusesExpiredRows(t *testing.T, b *kafkatest.Broker) {

@@ -44,6 +44,7 @@ type Feed struct {
 	Transactions bool // it says when they end
 	Marked       bool // it does so by values, so these must come in order
 	Complete     bool // see table.Log
+	LogsAhead    bool // its source does, so no replay repeats it; package stream sets this
 
 	// Of the sequencer, if this is its first feed.
 	Sequencer string

@@ -121,7 +121,8 @@ func (s *base) decode(r *Record, old operator.Ref) error {
 }
 
 func (s *base) patchAbsent(r *Record) error {
-	return fmt.Errorf("a patch keeps the fields %s of a row that is not there: %.200s", r.Keep, fmt.Sprintf("%+v", valueAt(s.Row.Type, s.read)))
+	return fmt.Errorf("a patch keeps the fields %s of a row that is not there, %.200s: "+
+		"have the source send whole rows, or leave these fields out of the row type", r.Keep, fmt.Sprintf("%+v", valueAt(s.Row.Type, s.read)))
 }
 
 func (s *base) clear(r *Record) {

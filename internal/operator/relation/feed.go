@@ -1,6 +1,7 @@
 package relation
 
 import (
+	"encoding/binary"
 	"reflect"
 	"strings"
 	"time"
@@ -14,7 +15,7 @@ import (
 // A Record is an edit of a base table, or the end of a transaction. Its row has the names of its
 // fields, since a savepoint may hold it in flight. Package task knows it by its first field.
 type Record struct {
-	Key   []byte `askback:"table-key"`
+	Key   []byte `askback:"table-key"` // of a commit: the deploy that has made it, or nothing
 	Row   []byte
 	Keep  []byte // the fields, separated by commas, that a put leaves as they are
 	Op    uint8
@@ -47,6 +48,9 @@ type Reading struct {
 	Edits []func(operator.Ref) error
 	Time  func(operator.Ref) time.Time
 	Ends  func(operator.Ref) bool
+	// Signs has each commit name its deploy. One that an earlier program has left in flight says
+	// nothing about the tables that this one has yet to copy.
+	Signs bool
 }
 
 // NewFeed returns the feed of a task.
@@ -66,7 +70,10 @@ func (f *Feed) Part(r Reading) *operator.Part {
 		if f.err != nil {
 			f.x.FailValue(f.err, r.Type, v)
 		} else if r.Ends != nil && r.Ends(v) {
-			f.send(Record{Op: opCommit})
+			if f.key = f.key[:0]; r.Signs {
+				f.key = binary.AppendUvarint(f.key, f.x.Deploy())
+			}
+			f.send(Record{Op: opCommit, Key: f.key})
 		}
 	}}}}
 }

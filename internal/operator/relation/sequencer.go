@@ -54,7 +54,7 @@ func Sequence(x operator.Host, name string, feeds []operator.Feed, bases []opera
 	for i, b := range bases {
 		s.tables[b.Feed][b.ID] = target{x.Output(i).At, b.Tasks}
 	}
-	p.Tick = func(time.Time) { s.close(-1) }
+	p.Tick = func(time.Time) { s.close(-1, nil) }
 	p.Prepare = func(bolt.Context) error {
 		x.Exports(operator.Number("clock", func() int64 { return s.Last }, func(last int64) { s.Last = last }), s.boundaries())
 		return nil
@@ -95,7 +95,7 @@ func (s *sequencer) take(feed int, v operator.Ref) {
 	r := operator.As[Record](v)
 	if r.Op == opCommit {
 		s.Within[feed] = false
-		s.close(feed)
+		s.close(feed, r.Key)
 		return
 	}
 	to, known := s.tables[feed][r.Table]
@@ -111,7 +111,7 @@ func (s *sequencer) take(feed int, v operator.Ref) {
 		to.next(v)
 	}
 	if s.Rows++; s.Rows%roundRows == 0 && !s.feeds[feed].Transactions {
-		s.close(-1)
+		s.close(-1, nil)
 	}
 }
 
@@ -142,15 +142,20 @@ func (s *sequencer) mark(feed, _ int, at int64) {
 	}
 	if s.Ended[feed]++; s.Ended[feed] == s.x.Channels(feed) {
 		s.Within[feed] = false
-		s.close(feed)
+		s.close(feed, nil)
 	}
 }
 
-// close closes the open round if it can. By is the feed that has just committed, or -1.
-func (s *sequencer) close(by int) {
-	if deploy := s.x.Deploy(); deploy != s.Deploy {
+// close closes the open round if it can. By is the feed that has just committed, or -1, and signed
+// the deploy that has made the commit, if it is known.
+func (s *sequencer) close(by int, signed []byte) {
+	deploy := s.x.Deploy()
+	if made, size := binary.Uvarint(signed); size > 0 && made != deploy {
+		s.Within[by] = true
+	}
+	if deploy != s.Deploy {
 		for i, f := range s.feeds {
-			s.Within[i] = s.Within[i] || f.Complete && i != by && s.Ended[i] == 0 && !s.Stale
+			s.Within[i] = s.Within[i] || f.Complete && i != by && s.Ended[i] == 0
 		}
 		s.Deploy, s.Stale = deploy, true
 	}
