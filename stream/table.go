@@ -60,6 +60,10 @@ func declareStep(d *operator.Declaration) *output {
 	switch {
 	case d.Kind == meaning.BaseTable:
 		rounds.bases = append(rounds.bases, n)
+		if f := d.Inputs[0].Feed; f.Transactions && !f.Marked {
+			feed := rounds.feeds[slices.IndexFunc(rounds.feeds, func(n *node) bool { return n.table.Feed == f })]
+			n.state.Loads = namesOf(slices.DeleteFunc(feed.ancestors(), func(n *node) bool { return n.kind != source }))
+		}
 	case d.Kind == meaning.TableEnrich:
 		n.ports[1].aside = true
 	case d.Feed != nil:

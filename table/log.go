@@ -22,7 +22,8 @@ func Latest[K, T any](in stream.Stream[T], name string, key func(T) K, deletes f
 }
 
 // Load is Latest for a stream that ends, such as the rows of a file. All its values are one
-// transaction, so no step sees the table before it is complete.
+// transaction, so no step sees the table before it is complete. A job that goes on keeps the rows.
+// To load them again, drop the state of both the table and its source.
 func Load[K, T any](in stream.Stream[T], name string, key func(T) K) Table[T] {
 	return latest(in, name, key, nil, true)
 }
@@ -59,6 +60,7 @@ type log struct {
 	feed    operator.Feed
 	reading relation.Reading
 	tables  []logged
+	again   string // see Complete
 }
 
 type logged struct {
@@ -97,8 +99,10 @@ func (l Log[E]) TimeBy(of func(E) time.Time) Log[E] {
 //   - It ends a transaction soon after each start, an empty one if there is no other, and from then
 //     on at least every few seconds. After a deploy no round is closed before that.
 //   - It is declared LogAhead(true), and Transactions reads it directly.
-func (l Log[E]) Complete() Log[E] {
-	l.feed.Complete = true
+//
+// Again tells a user how to have the source send all rows again, for errors.
+func (l Log[E]) Complete(again string) Log[E] {
+	l.feed.Complete, l.again = true, again
 	return l
 }
 
@@ -137,7 +141,7 @@ func (l *log) base(name string, key reflect.Type, types relation.Types, keyOf *o
 	s := step{Name: name, Kind: meaning.BaseTable, Base: crc32.ChecksumIEEE([]byte(name)), Semantics: "table"}
 	s.Inputs = []operator.DeclaredInput{{From: l.edits, Type: l.feed.Records, Key: &operator.Keying{KeyType: keys, Err: err}, Table: true, Feed: &l.feed}}
 	s.Make = func(x operator.Host) *operator.Part {
-		return relation.Base{Name: name, Types: types, Complete: l.feed.Complete, Key: keyOf}.Part(x)
+		return relation.Base{Name: name, Types: types, Complete: l.feed.Complete, Again: l.again, Key: keyOf}.Part(x)
 	}
 	if slices.ContainsFunc(l.tables, func(t logged) bool { return t.id == s.Base }) {
 		s.reject("another table of its log has a name with the same checksum: take another name")

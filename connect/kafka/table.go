@@ -177,7 +177,7 @@ func tableOf[R any](t *stream.Topology, name string, s *settings, topic string, 
 	if l.drops {
 		events.Drop()
 	}
-	log := table.Transactions(events, name+"-log", func(e event[R]) bool { return e.Edit.Op == opEnd }).Complete()
+	log := table.Transactions(events, name+"-log", func(e event[R]) bool { return e.Edit.Op == opEnd }).Complete("start with --drop-state " + l.step)
 	return table.From(log, name, func(e event[R], to *table.Editor[string, R]) error {
 		switch e.Edit.Op {
 		case opPut:

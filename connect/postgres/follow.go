@@ -133,7 +133,7 @@ func Changes[T any](db *Database, name string) stream.Stream[Change[T]] {
 func (db *Database) transactions() tables.Log[follow.Event] {
 	if db.log == nil {
 		ends, at := func(e follow.Event) bool { return e.Op == follow.End }, func(e follow.Event) time.Time { return e.Time() }
-		db.log = new(tables.Transactions(db.events, db.config.Name+"-edits", ends).TimeBy(at).Complete())
+		db.log = new(tables.Transactions(db.events, db.config.Name+"-edits", ends).TimeBy(at).Complete("set FollowConfig.Slot to a new name, and then drop the old slot"))
 	}
 	return *db.log
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/operator/contract"
+	"github.com/askback/askback/internal/stored/meaning"
 	"github.com/askback/askback/msgid"
 )
 
@@ -33,6 +34,12 @@ func (x *Instance) Loading() bool { return x.steps[0].Loading != nil && x.steps[
 
 // OfFirstPort reports whether a channel leads to that.
 func (x *Instance) OfFirstPort(ch msgid.Channel) bool { return x.port(ch) == 0 }
+
+// OfTable reports whether the tuples are edits of a table, which would be wrong without one of them.
+func (x *Instance) OfTable() bool {
+	steps := x.op.Meaning().Steps
+	return len(steps) > 0 && steps[0].Kind == meaning.BaseTable
+}
 
 // Channels returns how many lead to a port of the first step.
 func (h Host) Channels(port int) (n int) {

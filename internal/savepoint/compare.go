@@ -18,6 +18,7 @@ func Compare(was *Manifest, now []Declared, choices Choices) Changes {
 		}
 	}
 	c.checkSinks()
+	c.checkLoads()
 	c.checkChoices()
 	slices.SortStableFunc(c.all, func(a, b Change) int { return strings.Compare(a.Step, b.Step) })
 	return c.all
@@ -169,6 +170,21 @@ func (c *comparison) checkSinks() {
 		steps = append(steps, s.Step)
 	}
 	c.all = append(c.all, slices.DeleteFunc(c.RefusedSinks(c.was, steps), func(ch Change) bool { return c.named(ch.Step).Ignored })...)
+}
+
+// checkLoads refuses to part a loaded table from its sources. It would stay empty, or mix two inputs.
+func (c *comparison) checkLoads() {
+	for _, s := range c.now {
+		var flags []string
+		for _, name := range append([]string{s.Name}, s.Settings.Loads...) {
+			if old := c.was.Step(c.Was(name)); old != nil && !slices.Contains(c.Drop, old.Name) {
+				flags = append(flags, "--drop-state "+old.Name)
+			}
+		}
+		if len(flags) > 0 && len(flags) <= len(s.Settings.Loads) {
+			c.note(s.Name, Refused, "a loaded table and its sources begin anew only together: to load it again, add %s", strings.Join(flags, " "))
+		}
+	}
 }
 
 // checkChoices refuses those that name nothing: they may be mistyped.

@@ -68,7 +68,7 @@ func (c *consumer) nameOf(seq msgid.Seq) string {
 
 // blame returns the name for the error of a tuple, if the task could go on without that.
 func (c *consumer) blame(e *bolt.TupleError) string {
-	if bolt.IsPermanent(e.Err) || c.givenUp(e.ID.Seq) || c.op.typed != nil && c.op.typed.Advancing() {
+	if bolt.IsPermanent(e.Err) || c.givenUp(e.ID.Seq) || c.op.typed != nil && (c.op.typed.Advancing() || c.op.typed.OfTable()) {
 		return ""
 	}
 	if c.outputs.volume.left { // its targets may have a part of its output

@@ -19,6 +19,7 @@ type Base struct {
 	Name string
 	Types
 	Complete bool             // its feed begins it with a clear
+	Again    string           // how the user has it do so again
 	Key      *operator.Keying // of a row; nil if rows do not have their keys
 }
 
@@ -146,7 +147,7 @@ func (s *base) advance(now int64) {
 	}
 	if s.Complete && number(s.kept, keyBegun, 0) == 0 {
 		s.x.Fail(bolt.Permanent(fmt.Errorf("table %q began empty after its source had sent its rows: "+
-			"keep the table's name and state, or have the source send them again by giving its position up with --drop-state", s.Name)))
+			"to have it send them again, %s", s.Name, s.Again)))
 		return
 	}
 	s.kept.Put(keyGeneration, generation(now))

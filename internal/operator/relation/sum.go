@@ -98,7 +98,7 @@ func (s *sum) store(to reflect.Value) error {
 	case to.CanUint() && s.total.IsUint64() && !to.OverflowUint(s.total.Uint64()):
 		to.SetUint(s.total.Uint64())
 	default:
-		return fmt.Errorf("the sum %v does not fit into %v: sum up a wider type, or float64", &s.total, to.Type())
+		return fmt.Errorf("the sum %v does not fit into %v: take a type that holds it, such as float64", &s.total, to.Type())
 	}
 	return nil
 }

@@ -62,6 +62,8 @@ type Step struct {
 
 	// Rows is what the bytes in the state of a table's step depend on. A savepoint has no such bytes.
 	Rows string `json:"-"`
+	// Loads are the sources of a table of table.Load. They are not in the version.
+	Loads []string `json:"-"`
 }
 
 // A Kind is a kind of state. The texts are hashed: never change one.

@@ -269,6 +269,28 @@ func sums(in *tape, mirrored func(table.Table[row]), broken bool, tasks int) *st
 	return top
 }
 
+func TestLoadedTableBeginsAnewOnlyWithItsSource(t *testing.T) {
+	copied, mirrored := newReplica(t)
+	dir := askback.WithDir(filepath.Join(t.TempDir(), "job"))
+	job := func(rows ...row) *stream.Topology {
+		top := stream.New("loaded")
+		stream.From(top, "endless", new(tape))
+		mirrored(table.Load(stream.From(top, "file", stream.Slice(rows...)), "rows", row.key))
+		copied.allow([]bag{bagOf(rows)})
+		return top
+	}
+	run := start(t, job(row{A: 1}, row{A: 9}), dir)
+	run.await(t, func() bool { return copied.shows(bag{{A: 1}: 1, {A: 9}: 1}) })
+	run.stop(t)
+	for dropped, other := range map[string]string{"file": "rows", "rows": "file"} {
+		if _, err := askback.Run(t.Context(), job(row{A: 2}), dir, askback.WithDropState(dropped)); err == nil || !strings.Contains(err.Error(), "add --drop-state "+other) {
+			t.Fatalf("without the state of %q: %v", dropped, err)
+		}
+	}
+	run = start(t, job(row{A: 2}), dir, askback.WithDropState("file"), askback.WithDropState("rows"))
+	run.await(t, func() bool { return copied.shows(bag{{A: 2}: 1}) })
+}
+
 func TestFailedJobGoesOnWithAnotherPlan(t *testing.T) {
 	in := &tape{log: []edit{
 		{Row: row{1, 5, "a"}}, {Row: row{2, 5, "b"}, Ends: true},

@@ -89,12 +89,12 @@ func TestWrongResultsAreLoud(t *testing.T) {
 func TestCompleteLogMustBeginItsTables(t *testing.T) {
 	h := streamtest.New(t)
 	in := streamtest.In[edit](h, "in")
-	table.From(table.Transactions(in.Stream(), "log", func(edit) bool { return true }).Complete(), "rows", func(e edit, to *table.Editor[int64, row]) error {
+	table.From(table.Transactions(in.Stream(), "log", func(edit) bool { return true }).Complete("ask again"), "rows", func(e edit, to *table.Editor[int64, row]) error {
 		to.Put(e.Row.A, e.Row)
 		return nil
 	})
 	in.Send(edit{})
-	if err := h.TrySettle(); err == nil || !strings.Contains(err.Error(), "began empty") {
+	if err := h.TrySettle(); err == nil || !strings.Contains(err.Error(), "began empty after its source had sent its rows: to have it send them again, ask again") {
 		t.Errorf("got %v", err)
 	}
 }
