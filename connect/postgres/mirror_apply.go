@@ -23,7 +23,7 @@ const stageColumns = "sink bigint, serial bigint, op smallint NOT NULL, vals tex
 // othersQuery lists the columns of the table $1 that are stored and not among $2, without and with
 // a qualifier. It also asks whether a foreign key acts on a delete.
 const othersQuery = `SELECT coalesce(string_agg(', ' || quote_ident(attname), ''), ''), coalesce(string_agg(', t.' || quote_ident(attname), ''), ''),
-	EXISTS (SELECT FROM pg_constraint WHERE confrelid = to_regclass($1) AND confdeltype <> 'a')
+	EXISTS (SELECT FROM pg_constraint WHERE (confrelid = to_regclass($1) OR confrelid IN (SELECT relid FROM pg_partition_tree(to_regclass($1)))) AND confdeltype <> 'a')
 FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped AND attgenerated = '' AND attname <> ALL ($2::text[])`
 
 // describe reads the target, makes the sink's tables, and checks the rights to write.
@@ -40,9 +40,11 @@ func (m *mirror) describe(ctx context.Context) (err error) {
 			probe := fmt.Sprintf("EXPLAIN WITH d AS (DELETE FROM %s RETURNING sink, serial, op, vals) INSERT INTO %[1]s TABLE d", m.stage)
 			return needs(d.exec(ctx, probe), "SELECT, INSERT and DELETE")
 		},
-		func() error {
-			return d.row(ctx, d.conn, othersQuery, table(m.of.Table), m.of.list()).Scan(&m.others, &m.qualified, &m.linked)
-		})
+		func() error { return m.findOthers(ctx, d.conn) })
+}
+
+func (m *mirror) findOthers(ctx context.Context, q querier) error {
+	return m.db.row(ctx, q, othersQuery, table(m.of.Table), m.of.list()).Scan(&m.others, &m.qualified, &m.linked)
 }
 
 // inTurn calls functions until one fails.
@@ -56,6 +58,14 @@ func inTurn(steps ...func() error) error {
 }
 
 func (m *mirror) execute(tx transaction, p plan, net [3][]write, swaps bool) error {
+	if swaps { // a delete would lose the values of a column, or the rows of a foreign key, that was added since the claim
+		err := inTurn(
+			func() error { return tx.exec("LOCK " + table(m.of.Table) + " IN ROW EXCLUSIVE MODE") },
+			func() error { return m.findOthers(tx.ctx, tx.tx) })
+		if swaps = !m.linked; err != nil {
+			return err
+		}
+	}
 	return inTurn(
 		func() error { return m.empty(tx, p) },
 		func() error { return m.copy(tx, p.head) },
@@ -64,7 +74,23 @@ func (m *mirror) execute(tx transaction, p plan, net [3][]write, swaps bool) err
 			return m.apply(tx, counts{int64(len(net[0])), int64(len(net[1])), int64(len(net[2]))}, swaps,
 				func(op tables.Op) (string, []any) { return m.unnest(net[op-tables.Insert]) })
 		},
-		func() error { return m.copy(tx, p.tail) })
+		func() error { return m.copy(tx, p.tail) },
+		func() error { return m.sameTypes(tx) })
+}
+
+// sameTypes makes sure that no value was cast to a type that its column has had earlier. The next claim reads the new ones.
+func (m *mirror) sameTypes(tx transaction) error {
+	var name, declared, changed string
+	err := m.db.each(tx.ctx, tx.tx, "SELECT attname::text, format_type(atttypid, atttypmod) FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0",
+		[]any{table(m.of.Table)}, []any{&name, &declared}, func() {
+			if i := m.of.column(name); i >= 0 && m.types[i].declared != declared {
+				changed = name
+			}
+		})
+	if err == nil && changed != "" {
+		err = fmt.Errorf("column %q has another type now", changed)
+	}
+	return err
 }
 
 // empty deletes the rows that are void. TRUNCATE would show an empty table to older snapshots.

@@ -66,6 +66,20 @@ func (s *Server) Copy() *Server {
 	})
 }
 
+// Freeze restarts the server and keeps its files, as the snapshot of a disk does. Restore puts them back.
+func (s *Server) Freeze() (restore func()) {
+	s.t.Helper()
+	s.Shutdown()
+	files := s.run(nil, "tar", "-cf", "-", "data")
+	s.Again()
+	return func() {
+		s.Stop()
+		must.Do(s.t, os.RemoveAll(s.data()))
+		s.run(files, "tar", "-xpf", "-")
+		s.Again()
+	}
+}
+
 func start(t testing.TB, fill func(*Server)) *Server {
 	t.Helper()
 	suite.Uses(t, "PostgreSQL")

@@ -28,8 +28,7 @@ type copier struct {
 // beginCopy empties a target. A transaction is in the log a moment before others see it, so the
 // copy waits for those that are writing to the table.
 func (r *reader) beginCopy(ctx context.Context, t *source) error {
-	var now struct{ From lsn }
-	if err := r.db.get(ctx, &now, "SELECT pg_logical_emit_message(true, 'askback', '') - '0/0' AS from"); err != nil {
+	if err := r.stamp(ctx); err != nil {
 		return err
 	}
 	var oids []string
@@ -41,7 +40,7 @@ func (r *reader) beginCopy(ctx context.Context, t *source) error {
 		return err
 	}
 	p := r.edit()
-	p.Marks[t.index].From, p.Marks[t.index].Stage, p.Ahead = now.From, copying, true
+	p.Marks[t.index].From, p.Marks[t.index].Stage = r.at.Until, copying
 	r.cursor, r.at.After, r.limit = nil, nil, 0
 	r.emit(Event{Op: Truncate, target: int32(t.index)})
 	return nil
@@ -74,7 +73,8 @@ func (t *source) query(how string) (statement, key string) {
 		columns = append(columns, quote(name))
 	}
 	for i, name := range t.Key {
-		keys, params = append(keys, quote(name)), append(params, fmt.Sprint("$", i+1))
+		cast := t.column(name).Cast
+		keys, params = append(keys, quote(name)+cast), append(params, fmt.Sprint("$", i+1, cast))
 	}
 	statement, key = "SELECT "+strings.Join(columns, ", ")+" FROM "+t.Name, strings.Join(keys, ", ")
 	if how != "" {
@@ -118,6 +118,8 @@ func (r *reader) copyChunk(ctx context.Context, t *source) error {
 	case r.at.Plan.Marks[t.index].Stage != copying: // the table has changed meanwhile
 		r.queue = r.queue[:0]
 		return nil
+	case untranslatable(err):
+		return refuse("table %s has text that is no Unicode: %w: correct the value", t.Name, err)
 	case err != nil || failed != nil:
 		return cmp.Or(failed, err)
 	case rows < r.limit && size < 8*chunkBytes:
@@ -146,21 +148,20 @@ func (r *reader) fetch(ctx context.Context, t *source, e *Event) error {
 			}
 		}
 	}
-	if e.Missing, r.unflushed = nil, true; !r.at.Plan.Ahead {
-		r.edit().Ahead = true
-	}
+	e.Missing, r.unflushed = nil, true
 	return nil
 }
 
-// flush finds the end of the log, after rows were read by SQL. It commits a message: then the log
-// of a quiet database reaches that end, and no crash takes back an asynchronous commit that was read.
+// flush finds the end of the log, after rows were read by SQL.
 func (r *reader) flush(ctx context.Context) error {
-	var now struct{ End lsn }
-	if err := r.db.get(ctx, &now, "SELECT pg_logical_emit_message(true, 'askback', '') - '0/0' AS end"); err != nil {
+	if err := r.stamp(ctx); err != nil {
 		return err
 	}
-	if r.until = now.End; r.copied {
-		r.fuzzy = now.End
+	for i := range r.queue {
+		r.queue[i].Until = r.at.Until
+	}
+	if r.copied {
+		r.fuzzy = r.at.Until
 	}
 	r.unflushed, r.copied = false, false
 	return nil

@@ -114,7 +114,7 @@ func valueDecoder(t reflect.Type, c column) decoder {
 			f, err := strconv.ParseFloat(view(text), 32)
 			return float32(f), err
 		})
-	case zero.CanInt() || zero.CanUint():
+	case (zero.CanInt() || zero.CanUint()) && !c.is(pgtype.BitOID, pgtype.VarbitOID):
 		return integer(t.Bits(), zero.CanInt(), c.is(pgtype.NumericOID))
 	case t == reflect.TypeFor[net.HardwareAddr]():
 		return by(func(text []byte) (net.HardwareAddr, error) { return net.ParseMAC(string(text)) })
@@ -132,7 +132,7 @@ func valueDecoder(t reflect.Type, c column) decoder {
 			copy(unsafe.Slice((*byte)(to), len(b)), b)
 			return nil
 		}
-	case c.Array && (kind == reflect.Slice || kind == reflect.Array):
+	case c.Array && (kind == reflect.Slice || kind == reflect.Array) && c.Base != pgtype.BoxOID: // no comma parts boxes
 		return array(t, c)
 	case c.Textual && !c.Array && kind != reflect.Interface: // as the sink writes it
 		return document

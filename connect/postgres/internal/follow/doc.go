@@ -6,21 +6,22 @@
 //	reader.go   decides what is copied, and where rounds end
 //	copy.go     reads rows by SQL
 //	log.go      turns the messages of pgoutput into events
+//	history.go  whether the server still has the log that was read
 //	wire.go     the replication connection
 //	decode.go   the text of a column as a Go value
 //
 // # Why the copy is right
 //
-//	──────── From ──── chunk ── chunk ── chunk ──── until ────────►  the log
+//	──────── From ──── chunk ── chunk ── chunk ──── Until ────────►  the log
 //	skipped       applied over the copy                   rounds end
 //
 // Each chunk has a snapshot of its own, so the copy is ahead of the log by different amounts. All
-// transactions that commit after From are applied over it. At until, the end of the log after the
+// transactions that commit after From are applied over it. At Until, the end of the log after the
 // last chunk, each row has its last change, and the table is exact. No round ends before that.
 //
 // An update leaves out large values that it has not changed. Mostly the table has them. It may not
 // if the key has changed, or if the row was deleted before the copy came to it. Then the values are
-// read by SQL, which is one more chunk, and moves until.
+// read by SQL, which is one more chunk, and moves Until.
 //
 // Some changes of the schema change rows without a word in the log. So the catalog is compared
 // with the position before each end of a round, and a table that differs is copied again.

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/jackc/pglogrepl"
@@ -20,8 +19,7 @@ type log struct {
 	bindings map[uint32][]binding
 
 	// The running transaction.
-	commit  lsn // 0: there is none
-	micros  int64
+	commit  commit // zero: there is none
 	xid     uint32
 	seen    int64 // its messages
 	visible bool  // other sessions see it
@@ -39,6 +37,7 @@ type binding struct {
 	identity []bool // by field: the old row of a change has it
 	key      []int
 	whole    bool // they have all, and the key identifies them
+	keyed    bool // it does
 }
 
 // A tuple has the texts of a row's columns: nil for NULL, or unchanged.
@@ -55,19 +54,11 @@ var errMessage = errors.New("the server has sent a message that is not one of pg
 // again when no one else can move it.
 func (r *reader) dial(ctx context.Context) error {
 	p := r.at.Plan
-	if _, err := r.freeSlot(ctx); err != nil {
-		return err
-	}
-	conn, err := r.connectAs(ctx, true)
+	conn, err := r.stream(ctx, r.at.LSN)
 	if err != nil {
 		return err
 	}
-	names := "publication_names '" + strings.ReplaceAll(quote(r.Publication), "'", "''") + "'"
-	err = pglogrepl.StartReplication(ctx, conn.PgConn, quote(p.Slot), r.at.LSN, pglogrepl.StartReplicationOptions{Mode: pglogrepl.LogicalReplication, PluginArgs: []string{"proto_version '1'", names}})
-	var s slot
-	if err == nil {
-		s, err = r.db.slot(ctx, p.Slot)
-	}
+	s, err := r.db.slot(ctx, p.Slot)
 	if err == nil && s.Confirmed > r.at.LSN {
 		err = fmt.Errorf("another reader has moved slot %s", p.Slot)
 	}
@@ -75,7 +66,6 @@ func (r *reader) dial(ctx context.Context) error {
 		conn.close()
 		return err
 	}
-	r.cutting(r.db, conn)
 	r.log = log{bindings: map[uint32][]binding{}, wire: newWire(conn, func() lsn {
 		if at := r.released.Load(); at != nil && at.Plan.Owner == p.Owner && at.LSN >= s.Confirmed {
 			return at.LSN
@@ -83,6 +73,23 @@ func (r *reader) dial(ctx context.Context) error {
 		return 0
 	})}
 	return nil
+}
+
+// stream returns a connection that sends the slot's transactions from a place on.
+func (r *reader) stream(ctx context.Context, from lsn, options ...string) (session, error) {
+	if _, err := r.freeSlot(ctx); err != nil {
+		return session{}, err
+	}
+	conn, err := r.connectAs(ctx, true)
+	if err != nil {
+		return conn, err
+	}
+	r.cutting(r.db, conn)
+	options = append(options, "proto_version '1'", "publication_names "+literal(quote(r.Publication)))
+	if err = pglogrepl.StartReplication(ctx, conn.PgConn, quote(r.at.Plan.Slot), from, pglogrepl.StartReplicationOptions{Mode: pglogrepl.LogicalReplication, PluginArgs: options}); err != nil {
+		conn.close()
+	}
+	return conn, err
 }
 
 func (r *reader) hangUp() {
@@ -97,41 +104,49 @@ func (r *reader) readLog(ctx context.Context) error {
 	began, size := time.Now(), 0
 	r.overdue = began.Sub(r.endedAt) >= max(behindPace, r.pace())
 	for r.busy = true; r.wire != nil && len(r.queue) < 1024 && size < chunkBytes; {
-		if len(r.block) == 0 {
-			open := true
-			select {
-			case r.block, open = <-r.wire.blocks:
-			default:
-			}
-			if !open && sqlState(r.wire.err) == "42704" { // the publication had another name then
-				return r.anew("the slot cannot be read: %v", r.wire.err)
-			} else if !open {
-				return r.wire.err
-			}
-		}
-		if len(r.block) == 0 {
+		m, err := r.next()
+		switch size += len(m); {
+		case err != nil:
+			return err
+		case m == nil:
 			if r.busy = false; r.mayEnd() && time.Since(r.endedAt) >= r.pace() {
 				return r.end(ctx)
 			}
 			return nil
-		}
-		n := 4 + int(binary.BigEndian.Uint32(r.block))
-		m := r.block[4:n]
-		r.block, size = r.block[n:], size+n
-		switch {
-		case len(m) == 18 && m[0] == 'k':
-			if r.commit == 0 {
-				r.pass(lsn(binary.BigEndian.Uint64(m[1:])))
-			}
-		case len(m) < 30 || m[0] != 'w':
-			return errMessage
-		default:
-			if err := r.apply(ctx, m[25], m[26:], int64(binary.BigEndian.Uint64(m[17:]))); err != nil {
+		case m[0] == 'w':
+			if err := r.apply(ctx, m[25], m[26:], int64(binary.BigEndian.Uint64(m[17:]))+epoch); err != nil {
 				return err
 			}
+		case r.commit.LSN == 0:
+			r.pass(lsn(binary.BigEndian.Uint64(m[1:])))
 		}
 	}
 	return nil
+}
+
+// next returns a keepalive, 'k', or a message of pgoutput behind its header, 'w'; nil if none has come.
+func (r *reader) next() ([]byte, error) {
+	if len(r.block) == 0 {
+		open := true
+		select {
+		case r.block, open = <-r.wire.blocks:
+		default:
+			return nil, nil
+		}
+		if !open && sqlState(r.wire.err) == "42704" { // the publication had another name then
+			return nil, r.anew("the slot cannot be read: %v", r.wire.err)
+		} else if !open && untranslatable(r.wire.err) {
+			return nil, r.anew("a published table has text that is no Unicode: %v: correct the value", r.wire.err)
+		} else if !open {
+			return nil, r.wire.err
+		}
+	}
+	n := 4 + int(binary.BigEndian.Uint32(r.block))
+	m := r.block[4:n]
+	if r.block = r.block[n:]; len(m) == 18 && m[0] == 'k' || len(m) >= 30 && m[0] == 'w' {
+		return m, nil
+	}
+	return nil, errMessage
 }
 
 // pass notes that all transactions which commit before a place have been read.
@@ -148,16 +163,15 @@ func (r *reader) apply(ctx context.Context, kind byte, m []byte, sent int64) err
 		if len(m) < 20 {
 			return errMessage
 		}
-		at := int64(binary.BigEndian.Uint64(m[8:]))
-		r.commit, r.micros, r.xid = lsn(binary.BigEndian.Uint64(m)), at+epoch, binary.BigEndian.Uint32(m[16:])
-		if r.seen, r.visible, r.behind = 0, false, sent-at > behindPace.Microseconds(); r.at.In != r.commit {
-			r.at.In, r.at.Rows = r.commit, 0
+		r.commit, r.xid = commitOf(m), binary.BigEndian.Uint32(m[16:])
+		if r.seen, r.visible, r.behind = 0, false, sent-r.commit.Micros > behindPace.Microseconds(); r.at.In != r.commit.LSN {
+			r.at.In, r.at.Rows = r.commit.LSN, 0
 		}
 	case 'C':
 		if len(m) < 17 {
 			return errMessage
 		}
-		r.commit = 0
+		r.commit = commit{}
 		if r.pass(lsn(binary.BigEndian.Uint64(m[9:]))); r.mayEnd() && (r.overdue || r.pending >= roundRows) {
 			return r.end(ctx)
 		}
@@ -171,7 +185,7 @@ func (r *reader) apply(ctx context.Context, kind byte, m []byte, sent int64) err
 		if r.seen++; r.seen <= r.at.Rows {
 			return nil
 		}
-		if kind == 'T' {
+		if r.at.Last = r.commit; kind == 'T' {
 			r.truncate(m)
 			return nil
 		}
@@ -209,14 +223,14 @@ func (r *reader) bind(ctx context.Context, rel *pglogrepl.RelationMessage) error
 		if t.OID != rel.RelationID {
 			continue
 		}
-		b := binding{source: t, whole: true}
+		b := binding{source: t, whole: true, keyed: true}
 		for _, f := range t.Fields {
 			at, identifies := find(f.Column)
 			b.fields, b.identity, b.whole = append(b.fields, at), append(b.identity, identifies), b.whole && at >= 0
 		}
 		for _, name := range t.Key {
 			at, identifies := find(name)
-			if b.whole = b.whole && identifies; at >= 0 {
+			if b.whole, b.keyed = b.whole && identifies, b.keyed && identifies; at >= 0 {
 				b.key = append(b.key, at)
 			}
 		}
@@ -227,11 +241,11 @@ func (r *reader) bind(ctx context.Context, rel *pglogrepl.RelationMessage) error
 }
 
 // wants reports whether the running transaction is news to a target.
-func (r *reader) wants(t *source) bool { return r.commit >= r.at.Plan.Marks[t.index].From }
+func (r *reader) wants(t *source) bool { return r.commit.LSN >= r.at.Plan.Marks[t.index].From }
 
 // add puts a change before the others of its message.
 func (r *reader) add(all *Event, e Event, t *source) {
-	if e.target, e.LSN, e.micros = int32(t.index), uint64(r.commit), r.micros; all.Op != 0 {
+	if e.target, e.LSN, e.micros = int32(t.index), uint64(r.commit.LSN), r.commit.Micros; all.Op != 0 {
 		e.next = new(*all)
 	}
 	*all = e
@@ -286,8 +300,11 @@ func (r *reader) change(ctx context.Context, kind byte, m []byte) error {
 			r.hangUp()
 			return nil
 		}
+		if !b.keyed && kind != 'I' {
+			return r.anew("a change of table %s does not have its primary key: the table had another key or replica identity then", b.Name)
+		}
 		e, err := r.event(b, kind)
-		if err == nil && !b.Stream && e.Missing != nil && (e.OldKey != nil || r.commit < r.fuzzy) {
+		if err == nil && !b.Stream && e.Missing != nil && (e.OldKey != nil || r.commit.LSN < r.fuzzy) {
 			err = r.fetch(ctx, b.source, &e)
 		}
 		if err != nil {

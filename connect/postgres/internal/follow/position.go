@@ -24,8 +24,21 @@ type Position struct {
 	LSN   lsn    `json:"lsn"`             // all transactions that commit before it have been read
 	In    lsn    `json:"in,omitempty"`    // the commit of a transaction that has been read in part
 	Rows  int64  `json:"rows,omitempty"`  // how many of its messages, those of other tables included
+	Last  commit `json:"last,omitzero"`   // the last transaction of which a change was read
+	Until lsn    `json:"until,omitempty"` // the end of the log after the last read by SQL; no round ends before it
 	After []byte `json:"after,omitempty"` // the last key of the table that is being copied
 	Plan  *plan  `json:"plan,omitempty"`
+}
+
+// A commit tells a transaction from all others, also from those of another history of the server.
+type commit struct {
+	LSN    lsn   `json:"lsn"`
+	Micros int64 `json:"micros"` // since 1970
+}
+
+// commitOf reads the message that begins a transaction.
+func commitOf(m []byte) commit {
+	return commit{lsn(binary.BigEndian.Uint64(m)), int64(binary.BigEndian.Uint64(m[8:])) + epoch}
 }
 
 // At returns a number of bytes of the log.
@@ -43,7 +56,6 @@ type plan struct {
 	System      string `json:"system,omitempty"` // of the server; "": the slot is yet to be created
 	Publication uint32 `json:"publication,omitempty"`
 	Shift       int64  `json:"shift,omitempty"` // where the last slot ended, so that At does not fall
-	Ahead       bool   `json:"ahead,omitempty"` // rows were read by SQL since the last end of a round
 	Marks       []mark `json:"tables,omitempty"`
 }
 
@@ -52,6 +64,7 @@ type mark struct {
 	Step  uint32
 	Shape uint32 // see relation.mark
 	// A column was rewritten if both have changed. SET NOT NULL changes only the first, VACUUM FULL only the second.
+	// For a stream the first is the order of its keys.
 	Columns, File uint32
 	From          lsn // transactions that commit before it are in the copy
 	Stage         uint8

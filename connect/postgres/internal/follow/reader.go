@@ -3,6 +3,7 @@ package follow
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/askback/askback/connect"
@@ -38,7 +39,6 @@ type reader struct {
 	keyArena arena
 
 	unflushed bool // the queue has rows that were read by SQL
-	until     lsn  // no round ends before it
 	fuzzy     lsn  // before it, a table may lack a row that the log updates
 	pending   int  // events since the last end
 	busy      bool // the last step has left work
@@ -59,6 +59,9 @@ func (r *reader) open(ctx context.Context) (err error) {
 	r.cutting(r.db)
 	if _, err := r.describe(ctx); err != nil {
 		return err
+	}
+	if strings.Contains(r.server.Synchronous, "*") {
+		warn(ctx, "synchronous_standby_names has a *, so the server may take this source for a standby that has a commit: name the standbys")
 	}
 	return r.nameSlot(ctx)
 }
@@ -101,7 +104,7 @@ func (r *reader) Read(ctx context.Context, into *connect.Batch[Event, Position])
 func (r *reader) Wait(ctx context.Context) error {
 	pause, blocks := 10*time.Millisecond, (chan []byte)(nil)
 	if r.wire != nil {
-		if pause, blocks = heartbeat, r.wire.blocks; r.mayEnd() {
+		if pause, blocks = heartbeat, r.wire.blocks; r.started && r.mayEnd() {
 			pause = time.Until(r.endedAt.Add(r.pace()))
 		}
 	}
@@ -156,8 +159,7 @@ func (r *reader) start(ctx context.Context) error {
 	if err := r.takeSlot(ctx); err != nil {
 		return err
 	}
-	r.started, r.busy = true, true
-	r.unflushed, r.copied = r.at.Plan.Ahead, r.at.Plan.Ahead
+	r.started, r.busy, r.fuzzy = true, true, r.at.Until
 	r.cursor, r.probe = r.at.After, ""
 	return r.review(ctx)
 }
@@ -206,7 +208,10 @@ func (r *reader) compare(ctx context.Context) error {
 		i := slices.IndexFunc(p.Marks, func(was mark) bool { return was.Step == m.Step })
 		switch {
 		case i >= 0 && p.Marks[i].Shape == m.Shape && (p.Marks[i].Columns == m.Columns || p.Marks[i].File == m.File):
-			m.From, m.Stage = p.Marks[i].From, p.Marks[i].Stage
+			if m.From, m.Stage = p.Marks[i].From, p.Marks[i].Stage; t.Stream && m.Stage == copying && p.Marks[i].Columns != m.Columns {
+				warn(ctx, "the copy of table %s begins again: its primary key has changed", t.Name)
+				m.Stage = due
+			}
 		case i >= 0 && t.Stream:
 			return r.anew("table %s was replaced, or its publication was altered, so the log may lack changes for step %q", t.Name, t.Step)
 		case i >= 0:
@@ -227,7 +232,7 @@ func (r *reader) compare(ctx context.Context) error {
 }
 
 // mayEnd reports whether the events so far leave all tables as they were after one transaction.
-func (r *reader) mayEnd() bool { return r.at.In == 0 && r.at.LSN >= r.until && !r.unflushed }
+func (r *reader) mayEnd() bool { return r.at.In == 0 && r.at.LSN >= r.at.Until && !r.unflushed }
 
 // pace returns the least time between two ends. The probes take a tenth of the time at most.
 func (r *reader) pace() time.Duration {
@@ -244,9 +249,6 @@ func (r *reader) pace() time.Duration {
 func (r *reader) end(ctx context.Context) error {
 	if err := r.review(ctx); err != nil || r.wire == nil {
 		return err
-	}
-	if r.at.Plan.Ahead {
-		r.edit().Ahead = false
 	}
 	r.emit(Event{Op: End})
 	r.pending, r.endedAt, r.overdue = 0, time.Now(), false

@@ -19,7 +19,7 @@ import (
 var settings = map[string]string{
 	"client_encoding": "UTF8", "datestyle": "ISO", "timezone": "UTC", "intervalstyle": "postgres", "extra_float_digits": "3", "bytea_output": "hex",
 	"row_security": "off", "statement_timeout": "0", "idle_session_timeout": "0", "synchronous_commit": "local", "jit": "off",
-	"default_transaction_isolation": "read committed", "wal_sender_timeout": "60s",
+	"default_transaction_isolation": "read committed", "wal_sender_timeout": "60s", "lock_timeout": "0", "standard_conforming_strings": "on",
 }
 
 // A session is a connection for SQL.
@@ -109,5 +109,10 @@ func sqlState(err error) string {
 	}
 	return ""
 }
+
+// untranslatable reports whether the server cannot send a text as UTF-8.
+func untranslatable(err error) bool { return sqlState(err) == "22021" || sqlState(err) == "22P05" }
+
+func literal(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
 
 func quote(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }

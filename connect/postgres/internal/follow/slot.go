@@ -85,12 +85,12 @@ func (r *reader) takeSlot(ctx context.Context) error {
 	switch {
 	case err != nil:
 		return err
-	case p.System != "" && (p.System != r.server.System || r.at.LSN > r.server.End):
-		return r.anew("the server is not the one that slot %s was read from, or was put back to an earlier state", p.Slot)
+	case p.System != "" && p.System != r.server.System:
+		return r.anew("the server is not the one that slot %s was read from", p.Slot)
 	case !s.There || !s.Here:
 		return r.anew("this database has no replication slot %s any more: it was dropped, or lost in a failover", p.Slot)
 	case s.Lost:
-		return r.anew("the server has removed WAL that slot %s needs (max_slot_wal_keep_size)", p.Slot)
+		return r.anew("the server has removed WAL that slot %s needs (max_slot_wal_keep_size, idle_replication_slot_timeout)", p.Slot)
 	case p.System == "":
 		p = r.edit()
 		p.System, p.Publication, r.at.LSN = r.server.System, r.server.Publication, s.Confirmed
@@ -106,6 +106,10 @@ func (r *reader) takeSlot(ctx context.Context) error {
 		warn(ctx, "%s: all tables are copied again", behind)
 		r.edit().Marks = nil
 		r.at = Position{LSN: s.Confirmed, Plan: r.at.Plan}
+	default:
+		if same, err := r.sameHistory(ctx, s.Confirmed); err != nil || !same {
+			return cmp.Or(err, r.anew("the server lacks log that was read from slot %s: it was put back to an earlier state, or is a standby that had not got all", p.Slot))
+		}
 	}
 	return nil
 }

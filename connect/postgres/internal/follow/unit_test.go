@@ -33,8 +33,8 @@ func TestExposed(t *testing.T) {
 
 func TestLargestPositionIsStored(t *testing.T) {
 	const most = math.MaxUint64
-	p := Position{LSN: most, In: most, Rows: math.MaxInt64, After: bytes.Repeat([]byte{1}, maxCursor), Plan: &plan{
-		Slot: strings.Repeat("s", 63), Owner: strings.Repeat("o", 16), System: strings.Repeat("1", 20), Publication: math.MaxUint32, Shift: math.MaxInt64, Ahead: true,
+	p := Position{LSN: most, In: most, Rows: math.MaxInt64, Last: commit{most, math.MaxInt64}, Until: most, After: bytes.Repeat([]byte{1}, maxCursor), Plan: &plan{
+		Slot: strings.Repeat("s", 63), Owner: strings.Repeat("o", 16), System: strings.Repeat("1", 20), Publication: math.MaxUint32, Shift: math.MaxInt64,
 		Marks: slices.Repeat([]mark{{1, 2, 3, 4, 5, copied}}, maxTargets),
 	}}
 	var back Position
@@ -59,6 +59,8 @@ func TestValuesThatDoNotFit(t *testing.T) {
 		{[4]byte{}, column{Base: pgtype.ByteaOID}, `\x00`},
 		{[]int{}, column{Base: pgtype.Int4OID, Array: true}, "{1,NULL}"},
 		{[]int{}, column{Base: pgtype.Int4OID, Array: true}, "{{1},{2}}"},
+		{[]string{}, column{Base: pgtype.BoxOID, Array: true}, "{(1,1),(0,0);(2,2),(0,0)}"},
+		{0, column{Base: pgtype.BitOID}, "101"},
 	} {
 		v := reflect.New(reflect.TypeOf(c.into))
 		if newDecoder(v.Type().Elem(), c.of)(v.UnsafePointer(), []byte(c.text)) == nil {
