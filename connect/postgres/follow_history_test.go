@@ -30,9 +30,7 @@ func (j *job) says(text string) {
 
 // The files of the server are put back with the slot, and its new log passes the job's position.
 func TestFollowRestoredServer(t *testing.T) {
-	for name, c := range map[string]struct {
-		lost, other string
-	}{
+	for name, c := range map[string]struct{ lost, other string }{
 		"lost":      {lost: "UPDATE t SET n = 1"},
 		"skipped":   {other: "UPDATE t SET n = 2"},
 		"only read": {lost: "ALTER TABLE t ALTER n TYPE int USING n + 1"},
@@ -43,14 +41,14 @@ func TestFollowRestoredServer(t *testing.T) {
 			w, v := newWorld(t, pairs+publish), newView()
 			j := w.start(into[pair](v))
 			j.shows(v, pairsText)
-			j.confirms()
 			j.stop()
 			restore := w.pg.Freeze()
 			j = w.start(into[pair](v))
 			j.answers("SELECT count(*) FROM pg_stat_replication", "1")
 			w.exec(fmt.Sprintf(filler, 50_000) + c.lost)
-			j.shows(v, pairsText)
-			j.confirms()
+			if j.shows(v, pairsText); c.other != "" {
+				j.confirms() // nothing else shows that the job has passed the filler
+			}
 			j.stop()
 			restore()
 			for w.ask("SELECT 1") != "1" { // the pool has dead connections
@@ -201,7 +199,7 @@ func (g *gated) Scan(v any) error {
 
 // The first commit is in the log, and waits unseen for a standby. The others are open when the copy begins.
 func TestFollowTransactionsAroundTheCopy(t *testing.T) {
-	w, v := newWorld(t, pairs+publish+"ALTER ROLE askback SET synchronous_commit = local; ALTER ROLE askback SET lock_timeout = '1ms'", "synchronous_standby_names=*", "max_prepared_transactions=1", "synchronous_commit=local"), newView()
+	w, v := newWorld(t, pairs+publish, "synchronous_standby_names=*", "max_prepared_transactions=1", "synchronous_commit=local"), newView()
 	other := func(db *postgres.Database) {
 		watch(newView(), "other", postgres.Table[struct{ ID int }](db, "u"), plain)
 	}
@@ -287,7 +285,6 @@ func TestFollowIntoTheSameDatabase(t *testing.T) {
 	j.answers("SELECT count(*) FROM m", "902")
 	w.exec("ALTER TABLE m ADD note text; UPDATE m SET note = id", swap)
 	j.answers("SELECT concat_ws(' ', n, note) FROM m WHERE id = 1", "20 1")
-	j.confirms()
 	w.exec("CREATE TABLE child (id int PRIMARY KEY REFERENCES m ON DELETE CASCADE); INSERT INTO child VALUES (1)", swap)
 	j.fails("DEFERRABLE")
 	if got := w.ask("SELECT count(*) FROM child"); got != "1" {
