@@ -121,6 +121,9 @@ func (s *Server) run(input []byte, program string, args ...string) []byte {
 	return out
 }
 
+// Program returns the path of one of PostgreSQL's programs, such as pgbench.
+func (s *Server) Program(name string) string { return filepath.Join(s.bin, name) }
+
 // DSN returns its connection string.
 func (s *Server) DSN() string { return dsn(s.dir) }
 

@@ -30,15 +30,17 @@ import (
 
 const job = "shop"
 
+// setting returns the number in an environment variable.
+func setting(variable string, otherwise int) int {
+	if text := os.Getenv(variable); text != "" {
+		return must.Get(strconv.Atoi(text))
+	}
+	return otherwise
+}
+
 func TestChangesUnderKills(t *testing.T) {
 	suite.System(t)
-	number := func(variable string, otherwise int) int {
-		if text := os.Getenv(variable); text != "" {
-			return must.Get(strconv.Atoi(text))
-		}
-		return otherwise
-	}
-	n, seed := number("ASKBACK_LIFE_CHANGES", nightly.Pick(len(kinds), 50)), uint64(number("ASKBACK_LIFE_SEED", rand.IntN(1e9)))
+	n, seed := setting("ASKBACK_LIFE_CHANGES", nightly.Pick(len(kinds), 50)), uint64(setting("ASKBACK_LIFE_SEED", rand.IntN(1e9)))
 	if t.Logf("ASKBACK_LIFE_SEED=%d", seed); n < len(kinds) {
 		t.Fatalf("ASKBACK_LIFE_CHANGES=%d: want %d or more, for one change of each kind", n, len(kinds))
 	}
@@ -116,14 +118,14 @@ type saved struct {
 func begin(t *testing.T, seed uint64) (*life, *kafkatest.Broker) {
 	server, broker := pgtest.Start(t), kafkatest.Real(t, kafkatest.Options{})
 	l := &life{
-		t: t, random: rand.New(rand.NewPCG(seed, 3)), db: must.Get(sql.Open("pgx", server.DSN())), programs: build(t),
+		t: t, random: rand.New(rand.NewPCG(seed, 3)), db: must.Get(sql.Open("pgx", server.DSN())), programs: build(t, job),
 		connections: []string{"-broker", broker.Addr, "-dsn", server.DSN()}, kills: map[victim]int{},
 	}
 	l.server, l.troubles = server, map[trouble]int{}
 	l.db.SetMaxIdleConns(0) // the server is stopped now and then
 	l.connections = append(l.connections, "-trouble", filepath.Join(l.programs, "trouble"))
 	t.Cleanup(func() { _ = l.db.Close() })
-	l.here, l.there = startSite(t, l.programs, "a"), startSite(t, l.programs, "b")
+	l.here, l.there = startSite(t, l.programs, "a", job), startSite(t, l.programs, "b", job)
 	must.Get(l.db.ExecContext(t.Context(), createTable))
 	for topic, n := range partitions {
 		broker.Create(topic, n)

@@ -29,10 +29,10 @@ none() { pids=$(find /proc/[0-9]*/exe -maxdepth 0 -lname "$1/*" 2>/dev/null | cu
 retry none "$1"`
 
 // build returns a new directory with the programs. Whatever runs from there ends with the test.
-func build(t *testing.T) string {
+func build(t *testing.T, job string) string {
 	dir := must.Get(filepath.EvalSymlinks(janitor.Dir(t, "askback-life-")))
 	janitor.After(t, endAll, dir)
-	cmd := exec.Command("go", "build", "-ldflags=-s", "-o", dir+"/", "./cmd/askback", "./cmd/nimbus", "./cmd/supervisor", "./internal/tests/life/shop")
+	cmd := exec.Command("go", "build", "-ldflags=-s", "-o", dir+"/", "./cmd/askback", "./cmd/nimbus", "./cmd/supervisor", "./internal/tests/life/"+job)
 	cmd.Dir = filepath.Join("..", "..", "..")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("build: %v: %s", err, out)
@@ -63,7 +63,7 @@ type site struct {
 	supervisors []*daemon
 }
 
-func startSite(t *testing.T, programs, name string) *site {
+func startSite(t *testing.T, programs, name, job string) *site {
 	s := &site{t: t, name: name, programs: programs}
 	server := s.start("nats", "askback", "server", "--listen", "127.0.0.1:0", "--dir", s.path("nats"))
 	await(t, "NATS listens", func() bool {
