@@ -62,16 +62,19 @@ func Table[T any](db *Database, name string) tables.Table[T] {
 		case e.Op == follow.Truncate:
 			to.Clear()
 		case e.Op == follow.Delete:
-			to.Delete(e.Key)
+			to.Delete(bare(e.Key))
 		default:
 			if e.OldKey != nil {
-				to.Delete(e.OldKey)
+				to.Delete(bare(e.OldKey))
 			}
-			to.Patch(e.Key, *(*T)(e.Row), e.Missing)
+			to.Patch(bare(e.Key), *(*T)(e.Row), e.Missing)
 		}
 		return nil
 	})
 }
+
+// bare leaves out the NUL that ends a key, so that "askback state" shows one of a single column as its text.
+func bare(key []byte) []byte { return key[:len(key)-1] }
 
 // A Change is one change of a table.
 type Change[T any] struct {

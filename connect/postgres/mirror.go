@@ -135,6 +135,9 @@ func (r *mirrorRow) appendKey(dst []byte) ([]byte, error) {
 			}
 			dst = appendElement(dst, fmt.Sprint(v))
 		}
+		if dst = dst[:len(dst)-1]; k < len(r.key)-1 { // without NUL, "askback state" shows it as text
+			dst = append(dst, ',')
+		}
 	}
 	return dst, r.unfit
 }

@@ -68,6 +68,9 @@ type Assigned struct {
 	Partition string `json:"partition,omitempty"`
 	// Vacant reports that the task's source has no partition left to read, and no IdleAfter.
 	Vacant bool `json:"vacant,omitempty"`
+	// Rounds reports that the step closes the rounds of tables, and Open that an input keeps it from closing one.
+	Rounds bool `json:"rounds,omitempty"`
+	Open   bool `json:"open,omitempty"`
 	Lateness
 }
 

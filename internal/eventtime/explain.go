@@ -32,6 +32,8 @@ const (
 	Problem      Cause = "problem"      // something else keeps the task from its work
 	Silent       Cause = "silent"       // the process of the task sends no heartbeats
 	Slow         Cause = "slow"         // the task has yet to consume what its source has sent
+	Quiet        Cause = "quiet"        // no table has changed, which keeps no result back
+	Round        Cause = "round"        // tables wait for the end of a load or a transaction
 )
 
 // A Standing is how far event time has come in a task, and what holds it back.
@@ -106,7 +108,7 @@ func (e *explainer) explain(t *Task) Standing {
 		at = source
 	}
 	cause, text := e.reason(at)
-	if cause == Idle || cause == Empty {
+	if cause == Idle || cause == Empty || cause == Quiet || cause == Round {
 		if before, why, words := e.hindered(at); before != nil {
 			at, cause, text = before, why, words
 		}
@@ -165,6 +167,12 @@ func (e *explainer) reason(t *Task) (Cause, string) {
 	switch p := t.Progress; {
 	case p == nil || p.Assigned == nil:
 		return Timeless, "assigns no event time"
+	case p.Assigned.Open && p.Now == None:
+		return Round, "has been waiting for the first load of its tables"
+	case p.Assigned.Open:
+		return Round, "has been waiting for the end of a transaction or a copy"
+	case p.Assigned.Rounds:
+		return Quiet, "has had no change of its tables"
 	case p.Assigned.Vacant:
 		return Empty, "has no partition left to read (declare IdleAfter on the source)"
 	case p.Assigned.Partition != "" && p.Now == None:

@@ -18,6 +18,11 @@ func source(name string, event Moment, since, quiet int) Task {
 	return Task{Alias: alias(name), Progress: p, State: "running"}
 }
 
+// rounds is a task that has closed no round of tables for 41 s.
+func rounds(event Moment, open bool) Task {
+	return with(source("lines.0", event, 41, 41), func(t *Task) { t.Progress.Assigned.Rounds, t.Progress.Assigned.Open = true, open })
+}
+
 // reader is a task whose least watermark is that of a task, and whose newest one is another.
 func reader(name, least string, event, newest Moment, since int) Task {
 	p := &Progress{Now: event, Since: now.Add(-time.Duration(since) * time.Second), Source: alias(least), Newest: newest}
@@ -54,6 +59,18 @@ func TestExplain(t *testing.T) {
 			"stuck for 41 s: lines.1 is idle, and has emitted nothing", Idle,
 		},
 		"a source that is idle itself": {[]Task{source("lines.1", at(9), 41, 40)}, "lines.1 is idle, and has emitted nothing for 41 s", Idle},
+		"quiet tables": {
+			[]Task{rounds(at(9), false), reader("count.0", "lines.0", at(9), at(9), 41)}, "lines.0 has had no change of its tables for 41 s", Quiet,
+		},
+		"a long transaction": {
+			[]Task{rounds(at(9), true), reader("count.0", "lines.0", at(9), at(9), 41)},
+			"waits for 41 s: lines.0 has been waiting for the end of a transaction or a copy", Round,
+		},
+		"the first load": {[]Task{rounds(None, true)}, "lines.0 has been waiting for the first load of its tables for 41 s", Round},
+		"quiet tables behind an outage": {
+			[]Task{{Alias: alias("more.0"), State: "running", Problem: "waits for the outside"}, with(rounds(at(9), false), func(t *Task) { t.Alias = alias("count.0") })},
+			"stuck for 41 s: more.0 waits for the outside", Problem,
+		},
 		"old values": {
 			[]Task{source("lines.1", at(9), 41, 0), reader("count.0", "lines.1", at(9), at(70), 41)},
 			"stuck for 41 s: lines.1 has emitted only older values; lines.1>count.0 is 61 s behind the newest input", Old,

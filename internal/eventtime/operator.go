@@ -60,8 +60,8 @@ const notable = time.Second
 func (s *Standing) Sentence(now time.Time) string {
 	var parts []string
 	if s.Cause != "" {
-		does, lasts, own := "stuck", "", s.Culprit == s.Task && slices.Contains([]Cause{Idle, Empty, Old}, s.Cause)
-		if s.Now == None {
+		does, lasts, own := "stuck", "", s.Cause == Quiet || s.Culprit == s.Task && slices.Contains([]Cause{Idle, Empty, Old, Round}, s.Cause)
+		if s.Now == None || s.Cause == Round {
 			does = "waits"
 		}
 		if !s.Since.IsZero() {

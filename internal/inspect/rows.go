@@ -114,6 +114,9 @@ func selectFor(ctx context.Context, from Source, q Query, fresh bool) (*selectio
 			step.Settings.Keys = fed.step.Settings.Keys
 		}
 	}
+	if step.Settings.Kind.Derived() && len(Summarize([]savepoint.Step{*step})[0].Holds) == 0 {
+		return nil, &KeyError{fmt.Sprintf("the rows of step %q follow from its base tables, and cannot be shown: look at those, or at an output", step.Name)}
+	}
 	var wrong error = &KeyError{fmt.Sprintf("step %q keeps nothing by key: leave the key out", step.Name)}
 	for _, t := range tablesOf(step) {
 		if t.kind == kindInternal && !q.All || q.Key != nil && t.layout == nil {
@@ -123,6 +126,9 @@ func selectFor(ctx context.Context, from Source, q Query, fresh bool) (*selectio
 			if t.keys, err = t.layout.parse(*q.Key); err != nil {
 				wrong = &KeyError{fmt.Sprintf("%.80q is no key of step %q: %v", *q.Key, step.Name, err)}
 				continue
+			}
+			if step.Settings.Kind == meaning.BaseTable && t.layout.kind == "text" && strings.Contains(*q.Key, ",") { // the columns of a primary key
+				t.keys = append(t.keys, []byte(strings.ReplaceAll(*q.Key, ",", "\x00")))
 			}
 			for _, key := range t.keys {
 				if !slices.ContainsFunc(s.keys, func(other []byte) bool { return string(other) == string(key) }) {

@@ -84,3 +84,23 @@ func TestWhatCannotBeDecoded(t *testing.T) {
 		t.Errorf("%s, want %s", got, want)
 	}
 }
+
+// A source ends each column of a primary key but the last with a NUL, which no command line can hold.
+func TestKeysOfABaseTable(t *testing.T) {
+	step := savepoint.Step{Name: "t", Tasks: 1, Tables: []savepoint.Table{{Name: "rows", Form: "flat uint8"}}, Settings: meaning.Step{Kind: meaning.BaseTable, Keys: []string{"text"}}}
+	all := written(step, func(add func(*savepoint.Entry)) {
+		for i, key := range []string{"1\x002", "a,b", "1"} {
+			add(&savepoint.Entry{Step: "t", Table: "rows", Form: "flat uint8", Hash: tuple.Hash([]byte(key)), Key: []byte(key), Value: []byte{byte(i)}})
+		}
+	})
+	for i, key := range []string{"1,2", "a,b", "1"} {
+		got := ""
+		for r, err := range Rows(t.Context(), Saved(all), Query{Step: "t", Key: &key}) {
+			must.Do(t, err)
+			got += string(r.Value)
+		}
+		if got != fmt.Sprint(i) {
+			t.Errorf("key %s has %q, want %d", key, got, i)
+		}
+	}
+}

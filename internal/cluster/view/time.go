@@ -37,7 +37,7 @@ type TaskTime struct {
 	ReachedAt          time.Time       `json:"reached_at,omitzero"`   // when it came there, by the worker's clock
 	LeastInput         string          `json:"least_input,omitempty"` // the channel that is furthest behind, such as lines.2>count.0
 	InputBehindSeconds float64         `json:"input_behind_seconds"`  // that channel, behind the newest one
-	Cause              eventtime.Cause `json:"cause,omitempty"`       // idle, empty, timeless, old, backpressure, restoring, problem, silent, slow; left out: event time goes on
+	Cause              eventtime.Cause `json:"cause,omitempty"`       // idle, empty, timeless, old, backpressure, restoring, problem, silent, slow, quiet, round; left out: event time goes on
 	Culprit            *msgid.Alias    `json:"culprit,omitempty"`     // the task where it stands
 	Text               string          `json:"text,omitempty"`        // about the culprit
 }

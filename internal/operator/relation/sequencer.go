@@ -64,8 +64,8 @@ func Sequence(x operator.Host, name string, feeds []operator.Feed, bases []opera
 		if s.Last != 0 {
 			now = eventtime.Moment(s.Last)
 		}
-		if s.shown == nil || s.shown.Now != now {
-			s.shown = &eventtime.Assigned{Step: name, Now: now}
+		if open := slices.Contains(s.Within, true); s.shown == nil || s.shown.Now != now || s.shown.Open != open {
+			s.shown = &eventtime.Assigned{Step: name, Now: now, Rounds: true, Open: open}
 		}
 		return s.shown
 	}

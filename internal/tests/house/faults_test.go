@@ -41,8 +41,8 @@ func TestFaultMatrix(t *testing.T) {
 			}
 		}
 	}
-	if rows != 59 {
-		t.Errorf("%d rows, want 59", rows)
+	if rows != 63 {
+		t.Errorf("%d rows, want 63", rows)
 	}
 }
 

@@ -5,5 +5,11 @@
 //
 //	ASKBACK_SYSTEM=1 ASKBACK_LIFE_CHANGES=50 go test ./internal/tests/life -timeout 30m -v
 //
-// ASKBACK_LIFE_SEED repeats the choice of input, changes and kills, but not their timing. The test needs Linux.
+// Program bank queries the tables of pgbench, and mirrors the results. Under pgbench its tasks, its workers and PostgreSQL
+// are killed, and it is upgraded, rescaled, rolled back and started from a savepoint. A trigger checks each commit of the
+// targets, which in the end equal PostgreSQL's own queries.
+//
+//	ASKBACK_SYSTEM=1 go test ./internal/tests/life -run Pgbench -v
+//
+// ASKBACK_LIFE_SEED repeats the choice of input, changes and kills, but not their timing. The tests need Linux.
 package life

@@ -34,6 +34,7 @@ func TestTablesUnderPgbench(t *testing.T) {
 	must.Get(writer.ExecContext(t.Context(), "LOCK desks IN ROW EXCLUSIVE MODE"))
 	b.must("submit", b.program(1, "--workers", "2")...)
 	b.await("the copy is under way", func(d view.Description) bool { return taskOf(d, "db").Emitted > 1000 })
+	b.awaitAnswer("the first load of its tables", "time", "bank")
 	b.killWorker("db")
 	if n := b.number("SELECT count(*) FROM commits"); n > 0 {
 		t.Fatalf("%d commits during the first copy", n)
@@ -61,6 +62,8 @@ func TestTablesUnderPgbench(t *testing.T) {
 
 	stop = b.pgbench()
 	b.must("rollback", "bank", "--drop-state", "pgbench_history")
+	b.awaitCommits(1)
+	b.move(1)
 	b.awaitCommits(1)
 	stop()
 	b.awaitEqual(1)
@@ -92,7 +95,8 @@ func openBank(t *testing.T) *bank {
 	seed := uint64(setting("ASKBACK_LIFE_SEED", rand.IntN(1e9)))
 	t.Logf("ASKBACK_LIFE_SEED=%d", seed)
 	b := &bank{random: rand.New(rand.NewPCG(seed, 0)), server: pgtest.StartLogical(t)}
-	b.site, b.db = startSite(t, build(t, "bank"), "a", "bank"), must.Get(sql.Open("pgx", b.server.DSN()))
+	b.site = startSite(t, build(t, "bank"), "a", "bank", "--sync-interval", "1s") // so that the slot moves between the kills
+	b.db = must.Get(sql.Open("pgx", b.server.DSN()))
 	b.db.SetMaxIdleConns(0) // the server is killed now and then
 	t.Cleanup(func() { _ = b.db.Close() })
 	if out, err := exec.Command(b.server.Program("pgbench"), "--initialize", "--quiet", b.server.DSN()).CombinedOutput(); err != nil {
@@ -254,7 +258,45 @@ func (b *bank) killPostgres(edition int) {
 	b.awaitCommits(edition)
 }
 
+// awaitAnswer waits until a command prints a text, and returns all that it has printed.
+func (b *bank) awaitAnswer(want, verb string, args ...string) (text string) {
+	b.t.Helper()
+	b.await(fmt.Sprint(verb, args, " prints ", want), func(view.Description) bool {
+		a := b.run(nil, verb, args...)
+		text = a.out + a.said
+		return strings.Contains(text, want)
+	})
+	return text
+}
+
+// move kills the job at a savepoint, and starts another one from that.
+func (b *bank) move(edition int) {
+	b.t.Helper()
+	file := filepath.Join(b.programs, "bank.savepoint")
+	b.must("savepoint", "bank", file, "--stop")
+	b.must("kill", "bank", "--wait", "0s")
+	await(b.t, "the job is gone", func() bool { return b.settled("bank") == nil })
+	b.must("submit", b.program(edition, "--workers", "2", "--from", file)...)
+}
+
+// lookAround asks what a user would, while the database is quiet.
 func (b *bank) lookAround() {
+	b.t.Helper()
+	b.await("the slot is confirmed, and nothing is a problem", func(d view.Description) bool {
+		return len(d.Problems) == 0 &&
+			b.number("SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'askback_bank_db' AND pg_current_wal_lsn() - confirmed_flush_lsn < 1e6") == 1
+	})
+	b.await("no step is stuck", func(view.Description) bool {
+		var times view.EventTime
+		return b.run(nil, "time", "bank", "--json").into(&times) && !slices.ContainsFunc(times.Operators, func(o view.OperatorTime) bool {
+			return o.Operator != "db" && !strings.HasPrefix(o.Text, "db-edits-rounds.0 has had no change of its tables")
+		})
+	})
+	b.awaitAnswer(`{"Aid":77,`, "state", "bank", "pgbench_accounts", "77")
+	b.awaitAnswer(`"Cents":`+b.text("SELECT cents FROM totals WHERE region = 1"), "state", "bank", "regions", "1")
+	b.awaitAnswer(`rows   1    {"Region":1,`, "state", "bank", "out-totals-rows")
+	b.awaitAnswer("follow from its base tables", "state", "bank", "richest")
+	b.awaitAnswer("--drop-state pgbench_history", "upgrade", b.program(1, "bank", "--dry-run")...)
 	if f := os.Getenv("HOLD"); f != "" {
 		os.WriteFile(f, fmt.Appendf(nil, "P=%s\nU=%s\nDSN='%s'\n", b.programs, b.url, b.server.DSN()), 0o644)
 		for _, err := os.Stat(f); err == nil; _, err = os.Stat(f) {

@@ -63,7 +63,7 @@ type site struct {
 	supervisors []*daemon
 }
 
-func startSite(t *testing.T, programs, name, job string) *site {
+func startSite(t *testing.T, programs, name, job string, ofNimbus ...string) *site {
 	s := &site{t: t, name: name, programs: programs}
 	server := s.start("nats", "askback", "server", "--listen", "127.0.0.1:0", "--dir", s.path("nats"))
 	await(t, "NATS listens", func() bool {
@@ -71,7 +71,7 @@ func startSite(t *testing.T, programs, name, job string) *site {
 		return s.url != ""
 	})
 	s.url = strings.TrimSuffix(s.url, ",")
-	s.nimbus = s.start("nimbus", "nimbus", "--server", s.url, "--stop-wait", "1s", "--log-format", "text")
+	s.nimbus = s.start("nimbus", "nimbus", append(ofNimbus, "--server", s.url, "--stop-wait", "1s", "--log-format", "text")...)
 	for _, host := range []string{"s1", "s2"} {
 		s.supervisors = append(s.supervisors, s.start(host, "supervisor", "--server", s.url, "--name", host, "--dir", s.path(host),
 			"--slots", "4", "--stop-wait", "1s", "--cgroup", "none", "--log-format", "text", fmt.Sprint("--spare-workers=", host == "s1")))

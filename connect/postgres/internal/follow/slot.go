@@ -42,6 +42,9 @@ func (r *reader) anew(format string, args ...any) error {
 
 var notInSlotName = regexp.MustCompile(`[^a-z0-9_]`)
 
+// instanceSuffix is what a cluster adds to the name of a job.
+var instanceSuffix = regexp.MustCompile(`-[a-z2-7]{8}$`)
+
 // nameSlot begins a plan if the position has none for the configured slot. The slot is created when
 // a snapshot has that plan. So a slot that exists without one is another job's.
 func (r *reader) nameSlot(ctx context.Context) error {
@@ -49,7 +52,11 @@ func (r *reader) nameSlot(ctx context.Context) error {
 	if was != nil && cmp.Or(r.Slot, was.Slot) == was.Slot {
 		return nil
 	}
-	name := cmp.Or(r.Slot, notInSlotName.ReplaceAllString(strings.ToLower("askback_"+r.task.Job+"_"+r.Name), "_"))
+	job := r.task.Job
+	if run := localrun.Of(ctx); run != nil && run.Journal != nil { // in a worker: else each submit would leave the slot of the last one behind, unnoticed
+		job = instanceSuffix.ReplaceAllString(job, "")
+	}
+	name := cmp.Or(r.Slot, notInSlotName.ReplaceAllString(strings.ToLower("askback_"+job+"_"+r.Name), "_"))
 	if len(name) > 63 {
 		name = fmt.Sprintf("%s_%08x", name[:54], checksum(name))
 	}
