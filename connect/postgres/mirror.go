@@ -151,12 +151,19 @@ func (r *mirrorRow) writer() (w *sink.Writer) {
 	w = sink.NewWriter(func(task bolt.Task) (sink.Conn, error) { return newMirror(r, w, task), r.unfit },
 		sink.Options{Interval: time.Millisecond, Timeout: math.MaxInt64, MaxRecords: r.most, TakeOver: r.TakeOver})
 	w.Remedy = func() string { return rebuild(w.Step()) + " --restore" }
+	w.Again = func() (string, string) {
+		return " " + dropRows(w.Step()), "without its state the mirror writes all rows anew"
+	}
 	return w
 }
 
 // rebuild is the remedy that makes the next Write a Begin. A failed job keeps its Writes in flight.
 func rebuild(step string) string {
-	return fmt.Sprintf("To have all rows written anew, start with --drop-state %s-rows --drop-state %[1]s.in-flight", step)
+	return "To have all rows written anew, start with " + dropRows(step)
+}
+
+func dropRows(step string) string {
+	return fmt.Sprintf("--drop-state %s-rows --drop-state %[1]s.in-flight", step)
 }
 
 // putWrite hands the value in the place of a task's mirrorRow to its runtime.

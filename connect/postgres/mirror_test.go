@@ -190,9 +190,9 @@ func TestMirrorAcrossDeploys(t *testing.T) {
 		c, dir := begin(t)
 		from := savepointOf(t, dir)
 		check(t, w.follow(t, b, c, 60, 2, from))
-		failsWith(t, w.follow(t, b, c, 70, 1, from), "--write-again out")
+		failsWith(t, w.follow(t, b, c, 70, 1, from), "--write-again out --drop-state out-rows --drop-state out.in-flight:")
 		failsWith(t, w.follow(t, b, c, 70, 1, from, askback.WithWriteAgain("out")), "older state", remedy)
-		check(t, w.follow(t, b, c, 70, 1, from, askback.WithWriteAgain("out"), askback.WithDropState("out-rows")))
+		check(t, w.follow(t, b, c, 70, 1, from, askback.WithWriteAgain("out"), askback.WithDropState("out-rows"), askback.WithDropState("out.in-flight")))
 		w.balanced(t, c)
 	})
 	for name, damage := range map[string]string{

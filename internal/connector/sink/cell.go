@@ -130,12 +130,15 @@ func (r *Runtime) Refuse(facts string, less bool) error {
 	if less {
 		what, cause, outcome = ErrLacks, "This is another output, or it was put back to an older state", "values from before the savepoint stay missing"
 	}
-	step := r.task.Alias.Operator
+	step, flags := r.task.Alias.Operator, ""
+	if r.again != nil {
+		flags, outcome = r.again()
+	}
 	if r.Pending.Again {
 		r.move.Warn(fmt.Sprintf("sink %q goes on by --write-again: %s: %s", step, facts, outcome))
 		return nil
 	}
-	err := bolt.Permanent(fmt.Errorf("sink %q: %w: %s. %s. To go on all the same, give --write-again %[1]s: %[5]s", step, what, facts, cause, outcome))
+	err := bolt.Permanent(fmt.Errorf("sink %q: %w: %s. %s. To go on all the same, give --write-again %[1]s%[5]s: %s", step, what, facts, cause, flags, outcome))
 	// The probation has not waited for this. The task must begin, and fail in TakeOver: only then can
 	// it be parked, and leave a savepoint that the flag applies to.
 	if r.Pending.Away && !r.surveyed && !r.OnProbation() {

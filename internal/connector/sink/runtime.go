@@ -60,6 +60,8 @@ type Runtime struct {
 	occupied bool   // see Occupier
 	remedy   string // see Writer.Remedy
 
+	again func() (flags, outcome string) // see Writer.Again
+
 	away    error          // see Away
 	answers map[int]answer // by cell in doubt
 	refusal error          // see Refuse

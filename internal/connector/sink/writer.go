@@ -42,6 +42,8 @@ type Writer struct {
 	Positioned
 	// Remedy is for a sink without the option AtLeastOnce. It returns what errors advise instead.
 	Remedy func() string
+	// Again is for a sink that needs more than --write-again. It returns the further flags, and what they do.
+	Again func() (flags, outcome string)
 
 	opt     Options
 	open    func(bolt.Task) (Conn, error)
@@ -99,6 +101,7 @@ func (w *Writer) Prepare(ctx bolt.Context) error {
 	if w.Remedy != nil {
 		w.remedy = w.Remedy()
 	}
+	w.again = w.Again
 	w.run, w.retired = w.task.Run, map[int]Conn{}
 	return w.reopen()
 }
