@@ -49,7 +49,6 @@ func TestTablesUnderPgbench(t *testing.T) {
 
 	b.must("upgrade", b.program(2, "bank")...)
 	b.killWorker("pairs") // the tables are being computed anew
-	b.awaitCommits(2)
 	b.restartTasks(2, "regions", "out-totals-rows")
 
 	b.must("rebalance", "bank", "--parallel", "pgbench_accounts=3", "--parallel", "pairs=3", "--parallel", "regions=1")
@@ -297,10 +296,4 @@ func (b *bank) lookAround() {
 	b.awaitAnswer(`rows   1    {"Region":1,`, "state", "bank", "out-totals-rows")
 	b.awaitAnswer("follow from its base tables", "state", "bank", "richest")
 	b.awaitAnswer("--drop-state pgbench_history", "upgrade", b.program(1, "bank", "--dry-run")...)
-	if f := os.Getenv("HOLD"); f != "" {
-		os.WriteFile(f, fmt.Appendf(nil, "P=%s\nU=%s\nDSN='%s'\n", b.programs, b.url, b.server.DSN()), 0o644)
-		for _, err := os.Stat(f); err == nil; _, err = os.Stat(f) {
-			time.Sleep(time.Second)
-		}
-	}
 }
