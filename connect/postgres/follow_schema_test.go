@@ -262,3 +262,20 @@ func TestFollowCheckRefuses(t *testing.T) {
 		worldOf(t, pg, "DROP TABLE IF EXISTS t CASCADE; DROP PUBLICATION IF EXISTS askback;"+schema).start(into[pair](newView())).fails(want)
 	}
 }
+
+func TestFollowGoesOnAfterARowIsCorrected(t *testing.T) {
+	w := newWorld(t, "CREATE TABLE things (id int PRIMARY KEY, n int); INSERT INTO things VALUES (1, 1); CREATE PUBLICATION askback FOR TABLE things")
+	type row struct{ ID, N int }
+	v := newView()
+	declare := func(db *postgres.Database) {
+		shares := table.Map(postgres.Table[row](db, "things"), "shares", func(r row) row { return row{r.ID, 60 / r.N} })
+		watch(v, "seen", shares, plain)
+	}
+	const query = "SELECT id || ' ' || 60 / n FROM things"
+	j := w.start(declare)
+	j.shows(v, query)
+	w.exec("UPDATE things SET n = 0")
+	j.fails("divide by zero")
+	w.exec("INSERT INTO things SELECT g, 1 FROM generate_series(2, 20000) g", "DELETE FROM things WHERE id > 1", "UPDATE things SET n = 2")
+	w.start(declare).shows(v, query)
+}

@@ -118,10 +118,7 @@ func selectFor(ctx context.Context, from Source, q Query, fresh bool) (*selectio
 		return nil, &KeyError{fmt.Sprintf("the rows of step %q follow from its base tables, and cannot be shown: look at those, or at an output", step.Name)}
 	}
 	var wrong error = &KeyError{fmt.Sprintf("step %q keeps nothing by key: leave the key out", step.Name)}
-	switch kind := step.Settings.Kind; {
-	case kind.Derived() && len(step.Tables) == 0:
-		return nil, &KeyError{fmt.Sprintf("the rows of step %q are derived, and are not shown: look at its base tables, or at an output", step.Name)}
-	case kind == meaning.TableOutput:
+	if step.Settings.Kind == meaning.TableOutput {
 		wrong = &KeyError{fmt.Sprintf("the rows of step %q cannot be looked up: leave the key out", step.Name)}
 	}
 	for _, t := range tablesOf(step) {

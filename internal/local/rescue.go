@@ -108,13 +108,14 @@ func (r *run) viewRescue(v *lifecycle.View) {
 
 // mustMove reports whether a program with the log's plan begins from the parting savepoint. After a
 // rescue it stays on the log where it can: there the tuples keep their ids, and a step that has
-// finished stays so.
+// finished stays so. But the log of a table has the row that it has failed at, even if the input has corrected it.
 func (r *run) mustMove(was *savepoint.Manifest, changes savepoint.Changes) bool {
 	if r.stopped.Drained {
 		return !changes.Plain()
 	}
 	state := *was
 	state.Flights = nil
+	atRow := slices.ContainsFunc(was.Flights, func(f savepoint.Flight) bool { return was.Step(f.To) != nil && was.Step(f.To).Settings.Kind.HasRows() })
 	return !slices.ContainsFunc(was.Steps, func(s savepoint.Step) bool { return s.Finished }) &&
-		(r.log.Label().Layout != r.plan.Layout() || !task.Compare(r.plan, &state, savepoint.Choices{}).Plain())
+		(atRow || r.log.Label().Layout != r.plan.Layout() || !task.Compare(r.plan, &state, savepoint.Choices{}).Plain())
 }

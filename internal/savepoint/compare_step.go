@@ -44,9 +44,6 @@ func (c *comparison) compare(old *Step, s *Declared) {
 	if s.Settings.Running && !old.Settings.Running {
 		c.note(s.Name, Added, "Running: it first emits the result of each key that it has")
 	}
-	if s.Settings.Kind.Derived() {
-		c.note(s.Name, Kept, "it is computed anew from its tables")
-	}
 	if old.TimeEnded {
 		c.note(s.Name, Warning, inputEnded+", so %s. To go on from a history, declare the live source from the start", LostAtEnd(old.Settings))
 	}

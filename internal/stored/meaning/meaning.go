@@ -102,3 +102,6 @@ const (
 
 // Derived reports whether state of the kind follows from base tables, so that no savepoint has it.
 func (k Kind) Derived() bool { return k == TableJoin || k == TableGroup || k == TableTop }
+
+// HasRows reports whether all input of a step of the kind is changes of tables.
+func (k Kind) HasRows() bool { return k == BaseTable || k == TableOutput || k.Derived() }

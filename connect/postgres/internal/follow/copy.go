@@ -179,7 +179,7 @@ func (t *source) decode(row unsafe.Pointer, field int, text, key []byte) error {
 		remedy = "make the field a pointer or an sql.Null"
 	}
 	if !t.Stream {
-		remedy += ", and start with --drop-state " + t.Step + " to copy the table again"
+		remedy += ", and start with --drop-state " + t.Step + " to copy the table again. Or correct the row, and set FollowConfig.Slot to a new name"
 	}
 	return refuse("table %s, row (%.200s): column %q does not fit field %s of %v, which is %v: %.200v: %s",
 		t.Name, bytes.ReplaceAll(bytes.TrimSuffix(key, []byte{0}), []byte{0}, []byte(", ")), f.Column, f.Name, t.Type, f.Type, err, remedy)

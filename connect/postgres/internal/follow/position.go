@@ -55,7 +55,8 @@ type plan struct {
 	Owner       string `json:"owner"`            // random; it names the connections that may use the slot
 	System      string `json:"system,omitempty"` // of the server; "": the slot is yet to be created
 	Publication uint32 `json:"publication,omitempty"`
-	Shift       int64  `json:"shift,omitempty"` // where the last slot ended, so that At does not fall
+	Shift       int64  `json:"shift,omitempty"`    // where the last slot ended, so that At does not fall
+	Instance    uint32 `json:"instance,omitempty"` // a checksum of bolt.Task.Topology
 	Marks       []mark `json:"tables,omitempty"`
 }
 

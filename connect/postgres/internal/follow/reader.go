@@ -161,6 +161,13 @@ func (r *reader) start(ctx context.Context) error {
 	}
 	r.started, r.busy, r.fuzzy = true, true, r.at.Until
 	r.cursor, r.probe = r.at.After, ""
+	// When the state has moved, the first round is of the present. An older one may have the row that the job has failed at.
+	if instance := checksum(r.task.Topology); instance != r.at.Plan.Instance {
+		if err := r.stamp(ctx); err != nil {
+			return err
+		}
+		r.edit().Instance = instance
+	}
 	return r.review(ctx)
 }
 
