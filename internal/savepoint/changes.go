@@ -56,10 +56,13 @@ func (all Changes) Err() error {
 // inputEnded begins a warning that tells of the earlier run, and so of no change.
 const inputEnded = "its input had ended"
 
+// computedAnew is the detail of a derived table. Each start does that, whether the state moves or not.
+const computedAnew = "it is computed anew from its tables"
+
 // Plain reports whether all state is simply kept.
 func (all Changes) Plain() bool {
 	return !slices.ContainsFunc(all, func(c Change) bool {
-		return (c.Action != Kept || c.Detail != "") && !strings.HasPrefix(c.Detail, inputEnded)
+		return (c.Action != Kept || c.Detail != "" && c.Detail != computedAnew) && !strings.HasPrefix(c.Detail, inputEnded)
 	})
 }
 

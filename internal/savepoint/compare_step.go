@@ -45,7 +45,7 @@ func (c *comparison) compare(old *Step, s *Declared) {
 		c.note(s.Name, Added, "Running: it first emits the result of each key that it has")
 	}
 	if s.Settings.Kind.Derived() {
-		c.note(s.Name, Kept, "it is computed anew from its tables")
+		c.note(s.Name, Kept, computedAnew)
 	}
 	if old.TimeEnded {
 		c.note(s.Name, Warning, inputEnded+", so %s. To go on from a history, declare the live source from the start", LostAtEnd(old.Settings))
