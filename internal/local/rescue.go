@@ -115,7 +115,8 @@ func (r *run) mustMove(was *savepoint.Manifest, changes savepoint.Changes) bool 
 	}
 	state := *was
 	state.Flights = nil
-	atRow := slices.ContainsFunc(was.Flights, func(f savepoint.Flight) bool { return was.Step(f.To) != nil && was.Step(f.To).Settings.Kind.HasRows() })
+	atRow := slices.ContainsFunc(was.Flights, func(f savepoint.Flight) bool { return was.Step(f.To) != nil && was.Step(f.To).Settings.Kind.HasRows() }) &&
+		!slices.ContainsFunc(was.Flights, func(f savepoint.Flight) bool { return len(f.Away) > 0 }) // only the log tells what that sink has
 	return !slices.ContainsFunc(was.Steps, func(s savepoint.Step) bool { return s.Finished }) &&
 		(atRow || r.log.Label().Layout != r.plan.Layout() || !task.Compare(r.plan, &state, savepoint.Choices{}).Plain())
 }
