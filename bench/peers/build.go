@@ -86,7 +86,7 @@ func Build(ctx context.Context, system, dir string) error {
 
 // known checks a system's name, and returns the folder that is meant.
 func known(system, dir string) (string, error) {
-	if system != Storm && system != Flink && system != Jet && system != FlinkKafka && system != KafkaStreams {
+	if system != Storm && system != Flink && system != Jet && system != FlinkKafka && system != KafkaStreams && system != flinkCDC {
 		return "", fmt.Errorf("peers: there is no system %q; choose of %q", system, []string{Storm, Flink, Jet})
 	}
 	if dir == "" {

@@ -16,7 +16,8 @@
 // Result and never a guess.
 //
 // A KafkaJob is a job from Kafka to Kafka, in Flink or in Kafka Streams. Its caller measures it by its output.
-// A LifeJob, which Flink stops with a savepoint and restarts, is measured in the same way.
+// A LifeJob, which Flink stops with a savepoint and restarts, is measured in the same way, and so is a CDCJob,
+// from PostgreSQL to PostgreSQL.
 //
 // # Caveats
 //

@@ -13,6 +13,7 @@
     <module>common</module>
     <module>storm</module>
     <module>flink</module>
+    <module>flinkcdc</module>
     <module>flinkkafka</module>
     <module>jet</module>
     <module>streams</module>

@@ -12,6 +12,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime/pprof"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -80,14 +81,16 @@ func asChild(answer func(request string) error, run func(context.Context) error)
 
 // A job is all that a child needs to build a topology, which it runs by itself or as a worker.
 type job struct {
-	Kind          string // life, state, a word count, or one of job.orders
-	Server        string // the address of the observer, of Kafka or of NATS
+	Kind          string // life, state, mirror, cost, a word count, or one of job.orders
+	Server        string // the address of the observer, of Kafka, NATS or PostgreSQL
 	Input, Output string // files, directories, topics or a stream
 	Parallel      int
 	Upgraded      bool          // the second version of life
 	Cost          time.Duration // of each value in the keyed step of life
 	Budget        int64         // of state on disk; 0: it is in memory
 	Standby       bool
+	Batch         int // of the mirror; 0: the default
+	Load          *costLoad
 	Profile       string // the file for a CPU profile of the whole run; "": none
 
 	PointEvery time.Duration // of restore points in a cluster; 0: the default
@@ -106,6 +109,8 @@ func (j job) topology() (topology.Topology, error) {
 		return j.life(), nil
 	case stateJob:
 		return j.state(), nil
+	case mirrorJob:
+		return j.mirror(), nil
 	case "wordcount", "wordcount-typed":
 		return j.words()
 	}
@@ -115,7 +120,8 @@ func (j job) topology() (topology.Topology, error) {
 // The requests to a job. It answers each with its usage, and prints that when a finite job ends.
 const (
 	usageRequest   = "usage"
-	killRequest    = "kill"    // of the keyed task of the job state
+	killRequest    = "kill"    // of the keyed task of the job state, or of the task that a number chooses
+	feedRequest    = "feed"    // see costRun.feed; its number follows
 	profileRequest = "profile" // begins a CPU profile; its file follows
 	heapRequest    = "heap"    // ends that, and writes a heap profile; its file follows
 )
@@ -137,6 +143,15 @@ type localRun struct {
 	job
 	began   time.Time
 	control atomic.Pointer[faults.Controller]
+	cost    *costRun
+}
+
+func (l *localRun) topology() (topology.Topology, error) {
+	if l.Kind != costJob {
+		return l.job.topology()
+	}
+	l.cost = newCostRun(*l.Load)
+	return l.cost.topology(l.Parallel), nil
 }
 
 // runJob is the whole of a job's process.
@@ -166,7 +181,7 @@ func (l *localRun) run(ctx context.Context, t topology.Topology) (err error) {
 	switch l.Kind {
 	case "loop":
 		err = l.loop()
-	case stateJob:
+	case stateJob, mirrorJob:
 		_, err = askback.Run(ctx, t, askback.WithDir(filepath.Join(os.TempDir(), "run")), faults.Control(l.control.Store),
 			askback.OnEvent(func(e askback.Event) { fmt.Fprintln(os.Stderr, e) }))
 	default:
@@ -180,11 +195,18 @@ func (l *localRun) run(ctx context.Context, t topology.Topology) (err error) {
 }
 
 func (l *localRun) answer(request string) (err error) {
-	switch verb, file, _ := strings.Cut(request, " "); verb {
+	verb, file, _ := strings.Cut(request, " ")
+	switch n, notNumber := strconv.Atoi(file); verb {
 	case killRequest:
-		if c := l.control.Load(); c == nil || !c.Kill(keyedTask) {
+		if c := l.control.Load(); c != nil && notNumber == nil {
+			for tasks := c.Plan().Tasks; !c.Kill(tasks[n%len(tasks)].Alias); n++ { // that one is being restored
+				time.Sleep(time.Millisecond)
+			}
+		} else if c == nil || !c.Kill(keyedTask) {
 			err = fmt.Errorf("task %v does not run", keyedTask)
 		}
+	case feedRequest:
+		err = l.cost.feed(n)
 	case profileRequest:
 		err = profileCPU(file)
 	case heapRequest:

@@ -22,7 +22,7 @@ import (
 // roles are commands of their own for dev, server, nimbus and supervisor.
 func Commands(roles ...*cobra.Command) []*cobra.Command {
 	c := suites(new(rig.Page))
-	c.AddCommand(tablesCommand())
+	c.AddCommand(markdownCommand())
 	return []*cobra.Command{
 		c, roleCommand(roles),
 		hidden(jobProgram, 1, func(args []string) error { return runJob(args[0]) }),
@@ -35,7 +35,7 @@ func Commands(roles ...*cobra.Command) []*cobra.Command {
 // prints that.
 func suites(page *rig.Page) *cobra.Command {
 	var all []*cobra.Command
-	for _, s := range []suite{new(compareSuite), new(scoresSuite), new(connectorsSuite), new(lifeSuite), new(stateSuite)} {
+	for _, s := range []suite{new(compareSuite), new(scoresSuite), new(connectorsSuite), new(lifeSuite), new(stateSuite), new(tablesSuite)} {
 		r := &runner{page: page}
 		c := s.command(r)
 		c.Args, c.Flags().SortFlags = cobra.NoArgs, false
@@ -46,20 +46,20 @@ func suites(page *rig.Page) *cobra.Command {
 	return all[0]
 }
 
-func tablesCommand() *cobra.Command {
+func markdownCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:   "tables [BENCHMARK...]",
+		Use:   "markdown [BENCHMARK...]",
 		Short: "Run several benchmarks, and print their tables as Markdown",
-		Long: `Tables runs benchmarks one after another, and prints a section of Markdown for each: its command, its tables, the
+		Long: `Markdown runs benchmarks one after another, and prints a section of Markdown for each: its command, its tables, the
 machine and the commit. Each argument is what would follow "askback bench", and is split at spaces. Without arguments it
-runs scores, connectors, life and state with their defaults, which takes hours.
+runs scores, connectors, life, state and tables with their defaults, which takes hours.
 
 A benchmark that fails does not stop the others. The exit status is then 1, or 2 if its command line was wrong.`,
-		Example: `  askback bench tables > tables.md
-  askback bench tables "scores --repeat 3" "life --peers none"`,
+		Example: `  askback bench markdown > tables.md
+  askback bench markdown "scores --repeat 3" "life --peers none"`,
 		RunE: func(cmd *cobra.Command, lines []string) (err error) {
 			if len(lines) == 0 {
-				lines = []string{"scores", "connectors", "life", "state"}
+				lines = []string{"scores", "connectors", "life", "state", "tables"}
 			}
 			ctx := interrupt.Context(cmd.Context(), syscall.SIGHUP)
 			for _, line := range rig.Rounds(ctx, 1, func(int) []string { return lines }) {

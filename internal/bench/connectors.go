@@ -181,15 +181,7 @@ func (s *connectorsSuite) measure(r *runner) error {
 	})
 }
 
-func (r *Connectors) scores() []score {
-	f := figures{}
-	for name, rounds := range r.Figures {
-		for round, v := range rounds {
-			f.put(name, "", round, v)
-		}
-	}
-	return f.scores(connectorTargets)
-}
+func (r *Connectors) scores() []score { return byRound(r.Figures).scores(connectorTargets) }
 
 func (r Connectors) encode(w io.Writer) error {
 	for _, row := range rowsOf(r.scores()) {

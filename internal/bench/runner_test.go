@@ -73,13 +73,13 @@ func TestTrialEnds(t *testing.T) {
 }
 
 // A benchmark that fails does not stop the next, whose tables are Markdown.
-func TestTables(t *testing.T) {
+func TestMarkdown(t *testing.T) {
 	t.Chdir(t.TempDir())
 	must.Do(t, os.WriteFile("state.json", []byte(`{"settings":{"budget_bytes":1},"measurements":[
 		{"series":"memory","keys":1000000,"commit":"abc","recoveries":[{"caught_up_ms":100},{"caught_up_ms":300}]},
 		{"series":"disk","keys":1000,"skipped":"a|b\nc"}]}`), 0o644))
 	var out strings.Builder
-	c := tablesCommand()
+	c := markdownCommand()
 	c.SetOut(&out)
 	c.SetContext(t.Context())
 	if err := c.RunE(c, []string{"life --rounds 0", "state --series none --json-file state.json"}); !errors.Is(err, daemon.ErrUsage) {

@@ -28,6 +28,9 @@ var verdicts = map[string]string{"neither": "FALLS SHORT", "must": "reached", "g
 // Cells are the columns of the table after the first.
 func (s score) Cells() []string {
 	must, goal := s.aim(s.Must), s.aim(s.Goal)
+	if s.zero {
+		must = "0"
+	}
 	if s.Rounds == 0 {
 		return []string{"–", "", must, goal, "0", "not measured: " + s.Why}
 	}

@@ -21,11 +21,23 @@ func (f figures) put(measurement, name string, round int, v float64) {
 	f[key][round] = v
 }
 
+// byRound returns the figures of measurements that have one in each round.
+func byRound(all map[string][]float64) figures {
+	f := figures{}
+	for name, rounds := range all {
+		for round, v := range rounds {
+			f.put(name, "", round, v)
+		}
+	}
+	return f
+}
+
 // A target is a row of the table. More is better if the goal is above the must. With a goal of 0
-// the row only informs.
+// the row only informs, unless zero is set.
 type target struct {
 	group, what, unit string
 	must, goal        float64
+	zero              bool     // it must be 0
 	figure            string   // its name
 	needs             []string // the measurements that have it
 	// of makes the value of one round from the figures of needs. By default that is the only
@@ -72,13 +84,14 @@ type score struct {
 	High    float64 `json:"high"`
 	Reached bool    `json:"reached"`
 	Why     string  `json:"not_measured,omitempty"`
+	zero    bool
 }
 
 func (t target) score(values []float64) score {
-	s := score{Group: t.group, What: t.what, Unit: t.unit, Must: t.must, Goal: t.goal, Most: t.goal <= t.must, Rounds: len(values)}
+	s := score{Group: t.group, What: t.what, Unit: t.unit, Must: t.must, Goal: t.goal, Most: t.goal <= t.must, Rounds: len(values), zero: t.zero}
 	if len(values) > 0 {
 		s.Value, s.Low, s.High = rig.Median(values), slices.Min(values), slices.Max(values)
-		s.Reached = s.reaches(s.Must)
+		s.Reached = s.reaches(s.Must) && (!s.zero || s.High == 0)
 	}
 	return s
 }
@@ -116,9 +129,9 @@ func rowsOf(scores []score) (all []row) {
 // level returns which aim is reached; "" if there is none.
 func (s score) level() string {
 	switch {
-	case s.Goal == 0:
+	case s.Goal == 0 && !s.zero:
 		return ""
-	case s.reaches(s.Goal):
+	case s.reaches(s.Goal) && !s.zero:
 		return "goal"
 	case s.Reached:
 		return "must"

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -115,23 +116,33 @@ func (t *trial) tempDir(owner *cleanups) string {
 // A child is a process whose end fails its trial.
 type child struct {
 	*rig.Child
-	t *trial
+	t      *trial
+	killed *atomic.Bool
 }
 
 // start starts a child, unless making its command has failed.
 func (t *trial) start(cmd *exec.Cmd, err error) child {
 	t.check(err)
 	cmd.Env = append(cmd.Environ(), "TMPDIR="+t.dir, trialVariable+"="+t.dir) // for the store of a child that is killed
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}                     // after Ctrl-C, too, children end in order
+	cmd.SysProcAttr = cmp.Or(cmd.SysProcAttr, new(syscall.SysProcAttr))
+	cmd.SysProcAttr.Setpgid = true // after Ctrl-C, too, children end in order
 	c, err := rig.Start(cmd)
 	t.cleanups.add(func() error { c.Stop(30 * time.Second); return nil })
 	t.check(err)
+	killed := new(atomic.Bool)
 	t.running.Go(func() {
-		if <-c.Done; !t.over.Load() {
+		if <-c.Done; !t.over.Load() && !killed.Load() {
 			t.fail(fmt.Errorf("the measured system has ended, %s", c.Exit()))
 		}
 	})
-	return child{c, t}
+	return child{c, t, killed}
+}
+
+// kill ends the child as kill -9 does, which does not fail the trial.
+func (c child) kill() {
+	c.killed.Store(true)
+	c.Kill()
+	<-c.Done
 }
 
 // request writes a line to the child, and returns its answer.
