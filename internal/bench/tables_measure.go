@@ -151,7 +151,7 @@ func (t tablesTrial) kills() {
 	t.expect(wrong == 0, "%v of %v commits had a total that never existed", wrong, commits)
 }
 
-// rate measures the changes a second of a backlog. One of half its size warms the system up.
+// rate measures the changes a second of a backlog. As many warm the system up.
 func (t tablesTrial) rate(flink bool) {
 	db, _ := t.shop(t.Rows)
 	db.do(`ALTER TABLE orders REPLICA IDENTITY FULL; ALTER TABLE shops REPLICA IDENTITY FULL;
@@ -166,12 +166,12 @@ func (t tablesTrial) rate(flink bool) {
 	t.say("the first copy is done")
 	n := t.Changes / 10
 	db.do("UPDATE shops SET region = 1 WHERE id = 0") // when this has come through, both tables are read from the log
-	db.do("CALL churn(0, $1, $2)", n/2, t.Rows)
+	db.do("CALL churn(0, $1, $2)", n, t.Rows)
 	db.reaches(db.digest("query"))
 	t.say("the warm-up is done")
 
 	before, release := db.digest("totals"), db.holdLog()
-	db.do("CALL churn($1, $2, $3)", n/2, n/2+n, t.Rows)
+	db.do("CALL churn($1, $2, $3)", n, 2*n, t.Rows)
 	db.do("VACUUM ANALYZE orders") // else the server does these two while the system is timed
 	db.do("CHECKPOINT")
 	want := db.digest("query")
