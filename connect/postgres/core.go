@@ -22,6 +22,8 @@ type core struct {
 	fields fields // of a Bolt
 	unfit  error  // of the type of values
 
+	deleted string // the table of held deletes, quoted; "" if there is none
+
 	position string // as the database has it, without the run
 	// broken is why nothing can be written any more, through no fault of the row at hand. From then on
 	// rows are taken and forgotten: Snapshot fails, and the restored task gets them again.
@@ -117,6 +119,9 @@ func (s *core) describe(ctx context.Context) (err error) {
 
 // proves reports whether the position gets a proof.
 func (s *core) proves() bool { return rules.Rules(s.db.task.Rules).ProvesOutput() }
+
+// TakeOver implements gather.Heir. The field of Config would hide the runtime's method.
+func (s *core) TakeOver(ctx context.Context) error { return s.rt.TakeOver(ctx) }
 
 // Load implements sink.Output.
 func (s *core) Load([]sink.Saved) error {
