@@ -27,7 +27,8 @@ const (
 	writers    = 16   // connections of the group latency
 )
 
-// schema has the source, the target, and the transactions of the groups. The orders are 0 to n-1 at first.
+// schema has the source, the target, and transactions on n orders. Transfer moves money among 100 of
+// them and moves a shop. Churn commits transactions of 10 changes; before the ith, the orders are i to i+n-1.
 const schema = `
 CREATE TABLE shops (id bigint PRIMARY KEY, region bigint NOT NULL);
 CREATE TABLE orders (id bigint PRIMARY KEY, shop bigint NOT NULL, cents bigint NOT NULL);
@@ -65,6 +66,13 @@ CREATE FUNCTION witness() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
 END $$;
 CREATE CONSTRAINT TRIGGER witness AFTER INSERT OR UPDATE OR DELETE ON totals
 	DEFERRABLE INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION witness()`
+
+// witnessed counts the commits of the target: those with another total, all, and those beyond smallBatch.
+func (db database) witnessed(total int64) (wrong, commits, large float64) {
+	db.get(fmt.Sprintf(`SELECT count(*) FILTER (WHERE total IS DISTINCT FROM %d), count(*), count(*) FILTER (WHERE n > %d)
+		FROM (SELECT max(total) AS total, count(*) AS n FROM writes GROUP BY tx) commits`, total, smallBatch), &wrong, &commits, &large)
+	return wrong, commits, large
+}
 
 func (t tablesTrial) put(name string, v float64, unit string) {
 	t.Figures[name] = append(t.Figures[name], v)
@@ -111,7 +119,7 @@ func (t tablesTrial) profiled(c child, f func()) {
 // kills counts the wrong commits while money only moves.
 func (t tablesTrial) kills() {
 	db, total := t.shop(t.Rows)
-	db.do(witness)
+	db.do(witness + "; CREATE INDEX ON writes (tx)")
 	j := job{Batch: smallBatch}
 	c := t.launch(db, j)
 	var enough atomic.Bool
@@ -128,7 +136,6 @@ func (t tablesTrial) kills() {
 		db.get("SELECT coalesce(max(tx), 0) FROM writes", &tx)
 		return tx
 	}
-	db.do("CREATE INDEX ON writes (tx)")
 	for kill := 1; kill <= t.Kills; kill++ {
 		before := newest()
 		t.await("a commit after a kill", func() bool { return newest() > before })
@@ -142,9 +149,7 @@ func (t tablesTrial) kills() {
 	enough.Store(true)
 	writer.Wait()
 	db.reaches(db.digest("query"))
-	var wrong, commits, large float64
-	db.get(fmt.Sprintf(`SELECT count(*) FILTER (WHERE total IS DISTINCT FROM %d), count(*), count(*) FILTER (WHERE n > %d)
-		FROM (SELECT max(total) AS total, count(*) AS n FROM writes GROUP BY tx) commits`, total, smallBatch), &wrong, &commits, &large)
+	wrong, commits, large := db.witnessed(total)
 	t.put("kills-wrong", wrong, "commits")
 	t.put("kills-commits", commits, "commits")
 	t.put("kills-large", large, "commits")

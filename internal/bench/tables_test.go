@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/askback/askback/internal/bench/rig"
+	"github.com/askback/askback/internal/testkit/suite"
 )
 
 // A wrong commit in one round falls short, although the median is 0.
@@ -25,5 +26,29 @@ func TestTableRows(t *testing.T) {
 		if !strings.Contains(got, want) {
 			t.Errorf("%q is not in\n%s", want, &page)
 		}
+	}
+}
+
+// The trigger sees a commit with half a transfer, and not the steps within a whole one.
+func TestWitness(t *testing.T) {
+	suite.System(t)
+	r := &runner{ctx: t.Context()}
+	err := r.try(measurement{script: func(trial *trial) {
+		db := trial.startPostgres()
+		db.do(schema)
+		db.do(witness)
+		db.do("INSERT INTO totals SELECT i, 5 FROM generate_series(1, 20) i")
+		db.do("UPDATE totals SET cents = 0 WHERE region = 1; UPDATE totals SET cents = 10 WHERE region = 2")
+		db.do("DELETE FROM totals WHERE region = 2")
+		db.do("UPDATE totals SET cents = 10 WHERE region = 1")
+		if wrong, commits, large := db.witnessed(100); wrong != 1 || commits != 4 || large != 1 {
+			t.Errorf("%v wrong and %v large of %v commits, want 1 and 1 of 4", wrong, large, commits)
+		}
+	}})
+	if err != nil && strings.Contains(err.Error(), "there is no initdb") {
+		suite.Lacks(t, "install the Debian package postgresql")
+	}
+	if err != nil {
+		t.Fatal(err)
 	}
 }
