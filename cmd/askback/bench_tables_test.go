@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/askback/askback/internal/bench"
+	"github.com/askback/askback/internal/testkit/nightly"
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
@@ -19,8 +20,8 @@ func TestBenchTables(t *testing.T) {
 }
 
 func TestBenchTablesFlink(t *testing.T) {
-	if suite.System(t); testing.Short() {
-		t.Skip("-short: it starts Flink")
+	if suite.System(t); !nightly.Long() {
+		t.Skip("only in the nightly run: it builds and starts a second version of Flink")
 	}
 	if _, err := exec.LookPath("mvn"); err != nil {
 		suite.Lacks(t, "the peer needs Java 17 and Maven: install the Debian package maven")

@@ -82,6 +82,7 @@ func (t tablesTrial) put(name string, v float64, unit string) {
 // shop starts a database with n orders, and returns their total.
 func (t tablesTrial) shop(n int) (db database, total int64) {
 	db = t.startPostgres()
+	db.limit = 5*time.Minute + time.Duration(t.Rows+t.Changes)*time.Millisecond
 	db.do(schema)
 	db.do("CALL fill(0, $1)", n)
 	db.do("VACUUM ANALYZE")
@@ -102,7 +103,7 @@ func (db database) digest(relation string) (text string) {
 
 // reaches waits until the target has a digest.
 func (db database) reaches(want string) {
-	db.t.poll("the target to equal PostgreSQL's own query", 25*time.Millisecond, 10*time.Minute, func() bool { return db.digest("totals") == want })
+	db.t.poll("the target to equal PostgreSQL's own query", 25*time.Millisecond, db.limit, func() bool { return db.digest("totals") == want })
 }
 
 // profiled takes the profiles of a job while f runs, if they are wanted.
@@ -255,6 +256,7 @@ func (t tablesTrial) cost(query string, rows, groups int) {
 // memory measures the peak of a job from its start until a large transaction is in the target.
 func (t tablesTrial) memory() {
 	db, _ := t.shop(1)
+	db.limit += time.Duration(t.Transaction) * time.Millisecond
 	c := t.launch(db, job{Budget: t.Budget})
 	db.reaches(db.digest("query"))
 	t.profiled(c, func() {

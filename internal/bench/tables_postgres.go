@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/rand"
 	"database/sql"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -12,6 +13,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"syscall"
+	"time"
 
 	_ "github.com/jackc/pgx/v5/stdlib" // the driver
 )
@@ -21,7 +23,8 @@ type database struct {
 	*sql.DB
 	t        *trial
 	port     int
-	password string // other users of the machine can reach the port
+	password string        // other users of the machine can reach the port
+	limit    time.Duration // of reaches
 }
 
 const databaseUser = "askback"
@@ -53,6 +56,7 @@ func (t *trial) startPostgres() database {
 		return cmd
 	}
 	said, err := in(exec.Command(initdb, "-D", "data", "-U", databaseUser, "-A", "scram-sha-256", "--pwfile", "password", "-E", "UTF8", "--no-locale", "--no-sync")).CombinedOutput()
+	t.expect(as == nil || !errors.Is(err, os.ErrPermission), "the user nobody cannot run %s in %s: set TMPDIR to a directory that all can enter", initdb, dir)
 	t.expect(err == nil, "initdb: %v: %s", err, said)
 
 	free, err := net.Listen("tcp", "127.0.0.1:0")

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/askback/askback/internal/bench/rig"
-	"github.com/askback/askback/internal/testkit/suite"
+	tests "github.com/askback/askback/internal/testkit/suite"
 )
 
 // A wrong commit in one round falls short, although the median is 0.
@@ -31,8 +31,8 @@ func TestTableRows(t *testing.T) {
 
 // The trigger sees a commit with half a transfer, and not the steps within a whole one.
 func TestWitness(t *testing.T) {
-	suite.System(t)
-	r := &runner{ctx: t.Context()}
+	tests.System(t)
+	r := &runner{ctx: t.Context()} // PostgreSQL's user could not enter the directory of testRunner
 	err := r.try(measurement{script: func(trial *trial) {
 		db := trial.startPostgres()
 		db.do(schema)
@@ -46,7 +46,7 @@ func TestWitness(t *testing.T) {
 		}
 	}})
 	if err != nil && strings.Contains(err.Error(), "there is no initdb") {
-		suite.Lacks(t, "install the Debian package postgresql")
+		tests.Lacks(t, "install the Debian package postgresql")
 	}
 	if err != nil {
 		t.Fatal(err)
