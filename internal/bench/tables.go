@@ -66,8 +66,8 @@ PostgreSQL's own query. It prints each figure, and whether that reaches the leas
   cost      processor time of one change, at 10 times the rows and in groups 10 times as large; without a database
   memory    peak resident memory for one large transaction, with state on disk
 
-It starts a PostgreSQL on loopback, which must be installed. Flink needs Java 17 and Maven. The defaults take about
-6 minutes. Nothing else should run meanwhile. Ctrl-C ends it, and the table shows the figures so far.
+It starts a PostgreSQL on loopback, which must be installed. Flink needs Java 17 and Maven. The defaults take 5 to
+10 minutes. Nothing else should run meanwhile. Ctrl-C ends it, and the table shows the figures so far.
 
 The exit status is 1 if a measurement failed or a result was wrong. A row that falls short does not change it.`,
 		Example: `  askback bench tables
@@ -80,7 +80,7 @@ The exit status is 1 if a measurement failed or a result was wrong. A row that f
 	fl.StringSliceVar(&o.Peers, "peers", []string{"flink"}, `the peer of group rate, or "none"`)
 	fl.IntVar(&o.Repeat, "repeat", 1, "how many rounds to make")
 	fl.IntVar(&o.Rows, "rows", 100_000, "rows at the start, in all groups but memory; cost also takes 10 times as many")
-	fl.IntVar(&o.Changes, "changes", 400_000, "changes that are timed in the groups rate and cost")
+	fl.IntVar(&o.Changes, "changes", 300_000, "changes that are timed in the groups rate and cost")
 	fl.IntVar(&o.Kills, "kills", 30, "kills of group kills; every fifth is of the process")
 	fl.IntVar(&o.Rate, "rate", 1000, "transactions a second of group latency")
 	fl.DurationVar(&o.Duration, "duration", 20*time.Second, "how long group latency commits")
