@@ -1,8 +1,6 @@
 package relation
 
 import (
-	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 
@@ -46,20 +44,15 @@ type kernel interface {
 	apply(c *changes, first bool) error
 }
 
-// A derived is one task of a step that holds its input until the round is closed. It keeps each round
-// as a bag, in which opposite changes cancel, and those of a key are together.
+// A derived is one task of a step that holds its input until the round is closed.
 type derived struct {
 	name   string
 	x      operator.Host
 	kernel kernel
 	waits  bool // it applies no round under another deploy than that of its generation
 
-	held     *bag.Bags // by round; the bag of no key lists the rounds
+	held     held
 	kept     *state.Map[string, int64]
-	listed   int64 // a round that is in the list
-	stamp    [8]byte
-	item     []byte
-	rounds   bag.Cursor
 	changes  changes
 	withheld bool // the last watermark
 }
@@ -80,35 +73,17 @@ func (d *derived) part(ports int) *operator.Part {
 	p := &operator.Part{Prepare: d.prepare, Withholds: func(int64) bool { return d.withheld }}
 	p.Advance = func(now int64) { d.advance(now, d.x.Newest()) }
 	for range ports {
-		p.Ports = append(p.Ports, operator.Push{At: d.take})
+		p.Ports = append(p.Ports, operator.Push{At: d.held.take})
 	}
 	return p
 }
 
 func (d *derived) prepare(ctx bolt.Context) error {
 	var err1, err2 error
-	d.held, err1 = bag.Open(ctx, "rounds", nodeSize(d.x, heldNode))
+	d.held.bags, err1 = bag.Open(ctx, "rounds", nodeSize(d.x, heldNode))
+	d.held.runSize = min(runSize, 64*d.x.Few())
 	d.kept, err2 = state.Open[string, int64](ctx, "clock")
 	return errors.Join(err1, err2, d.kernel.open(ctx))
-}
-
-func (d *derived) text(round int64) []byte {
-	binary.BigEndian.PutUint64(d.stamp[:], uint64(round))
-	return d.stamp[:]
-}
-
-func (d *derived) take(v operator.Ref) {
-	it := operator.As[Item](v)
-	round := d.text(it.Round)
-	if it.Round != d.listed && d.held.Weight(nil, round) == 0 {
-		d.held.Add(nil, round, 1)
-	}
-	d.listed, d.item = it.Round, append(appendKey(d.item[:0], it.Key), it.Data...)
-	d.held.Add(round, d.item, it.N)
-}
-
-func appendKey(dst, key []byte) []byte {
-	return append(binary.AppendUvarint(dst, uint64(len(key))), key...)
 }
 
 // loaded reports whether the task has had the first round of a generation.
@@ -130,7 +105,7 @@ func (d *derived) advance(now, newest int64) {
 		d.kept.Put(keyDeploy, int64(d.x.Deploy()))
 		d.kept.Delete(keyBroken)
 	}
-	for round := d.next(now); round != 0 && !d.x.Failed(); round = d.next(now) {
+	for round := d.held.first(now); round != 0 && !d.x.Failed(); round = d.held.first(now) {
 		if d.waits && !first && !ended && d.redeployed() { // the next generation has the result of these rounds
 			d.withheld = true
 			return
@@ -139,8 +114,7 @@ func (d *derived) advance(now, newest int64) {
 			d.apply(round, first)
 			first = false
 		}
-		d.held.Clear(d.text(round))
-		d.held.Add(nil, d.text(round), -1)
+		d.held.drop(round)
 	}
 	if first {
 		d.apply(now, true)
@@ -151,16 +125,6 @@ func (d *derived) advance(now, newest int64) {
 	}
 }
 
-// next returns the first round that is held and closed; 0 if there is none.
-func (d *derived) next(now int64) int64 {
-	if d.rounds.First(d.held, nil); d.rounds.Valid() {
-		if round := int64(binary.BigEndian.Uint64(d.rounds.Item)); round <= now {
-			return round
-		}
-	}
-	return 0
-}
-
 func (d *derived) redeployed() bool { return int64(d.x.Deploy()) != number(d.kept, keyDeploy, 0) }
 
 // apply has the kernel take a round. If another program fails with it, the step waits for the next generation.
@@ -168,11 +132,8 @@ func (d *derived) apply(round int64, first bool) {
 	if number(d.kept, keyBroken, 0) != 0 {
 		return
 	}
-	c := &d.changes
-	c.round, c.held = round, d.held
-	binary.BigEndian.PutUint64(c.stamp[:], uint64(round))
-	c.rewind()
-	switch err := d.kernel.apply(c, first); {
+	d.held.close(round, &d.changes)
+	switch err := d.kernel.apply(&d.changes, first); {
 	case err == nil || d.x.Failed():
 	case d.redeployed():
 		d.kept.Put(keyBroken, 1)
@@ -185,61 +146,6 @@ func (d *derived) apply(round int64, first bool) {
 func errRetracted(row string) error {
 	return fmt.Errorf("%s is taken away, and was never added: a function before the step gives other results for the same row. "+
 		"Make it deterministic; the next deploy computes the table anew", row)
-}
-
-// changes are the net changes of a round, in the order of their keys and data. They are read key by key.
-type changes struct {
-	round int64
-	key   []byte
-	data  []byte
-	n     int64
-
-	held     *bag.Bags
-	stamp    [8]byte
-	at, from bag.Cursor // from is at the first change of the key
-	prefix   []byte     // of the key's items; nil before the first key
-	probe    bag.Cursor
-	sought   []byte
-}
-
-// rewind goes to before the first key.
-func (c *changes) rewind() {
-	c.at.First(c.held, c.stamp[:])
-	c.prefix = nil
-}
-
-// nextKey goes to before the first change of the next key, and reports whether there is one.
-func (c *changes) nextKey() bool {
-	for c.prefix != nil && c.next() { // those that the kernel has not read
-	}
-	if !c.at.Valid() {
-		return false
-	}
-	size, width := binary.Uvarint(c.at.Item)
-	c.prefix = c.at.Item[:width+int(size)]
-	c.key = c.prefix[width:]
-	c.from.Set(&c.at)
-	return true
-}
-
-// next goes to the next change of the key, and reports whether there is one.
-func (c *changes) next() bool {
-	data, ok := bytes.CutPrefix(c.at.Item, c.prefix)
-	if ok {
-		c.data, c.n = data, c.at.Weight
-		c.at.Next()
-	}
-	return ok
-}
-
-// again goes to before the first change of the key.
-func (c *changes) again() { c.at.Set(&c.from) }
-
-// has reports whether a key has a change.
-func (c *changes) has(key []byte) bool {
-	c.sought = appendKey(c.sought[:0], key)
-	c.probe.Seek(c.held, c.stamp[:], c.sought)
-	return bytes.HasPrefix(c.probe.Item, c.sought)
 }
 
 // tagged sets dst to the name of one of a key's bags.

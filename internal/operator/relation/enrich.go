@@ -52,7 +52,7 @@ func (e Enrich) Part(x operator.Host) *operator.Part {
 		s.marks = append(s.marks, "mark."+strconv.Itoa(channel))
 	}
 	return &operator.Part{
-		Ports: []operator.Push{{At: s.take}, {At: s.table.take}}, Prepare: s.table.prepare, Mark: s.mark, Withholds: s.withholds,
+		Ports: []operator.Push{{At: s.take}, {At: s.table.held.take}}, Prepare: s.table.prepare, Mark: s.mark, Withholds: s.withholds,
 		Busy:    func() bool { return s.waiting.Has(timeline.Max) },
 		Loading: func() bool { return !s.table.loaded() },
 		Missed:  func() uint64 { return uint64(number(s.table.kept, keyMissed, 0)) },

@@ -3,6 +3,7 @@ package relation
 import (
 	"bytes"
 	"cmp"
+	"maps"
 	"math"
 	"math/big"
 	"math/rand/v2"
@@ -11,7 +12,9 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/operator/bag"
 	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/state"
 )
 
 func random(t *testing.T) *rand.Rand {
@@ -46,6 +49,36 @@ func TestSumOfFloatsIsExact(t *testing.T) {
 			if want, _ := new(big.Rat).Quo(exact, big.NewRat(n, 1)).Float64(); s.quotient(floating, n, 53) != want {
 				t.Fatalf("divided by %d: got %v, want %v", n, s.quotient(floating, n, 53), want)
 			}
+		}
+	}
+}
+
+func TestRunsAddUpToTheirRound(t *testing.T) {
+	r := random(t)
+	for _, size := range []int{10, 300, runSize} {
+		store := state.NewStore()
+		h, want := held{bags: must.Get(bag.Open(store, "rounds", 64)), runSize: size}, [2]map[[2]byte]int64{{}, {}}
+		for range 2000 {
+			round, item, n := r.IntN(2), [2]byte{byte(r.IntN(20)), byte(r.IntN(20))}, 1-2*r.Int64N(2)
+			if want[round][item] += n; want[round][item] == 0 {
+				delete(want[round], item)
+			}
+			h.take(operator.RefTo(&Item{item[:1], item[1:], n, int64(1 + round)}))
+		}
+		for round := h.first(2); round != 0; round = h.first(2) {
+			var c changes
+			got := map[[2]byte]int64{}
+			for h.close(round, &c); c.nextKey(); {
+				for c.next() {
+					got[[2]byte{c.key[0], c.data[0]}] = c.n
+				}
+			}
+			if h.drop(round); !maps.Equal(got, want[round-1]) {
+				t.Errorf("runs of %d bytes, round %d: got %v, want %v", size, round, got, want[round-1])
+			}
+		}
+		if store.Len() != 0 {
+			t.Errorf("runs of %d bytes: %d nodes are left", size, store.Len())
 		}
 	}
 }
