@@ -5,31 +5,49 @@ import (
 	"math"
 	"runtime"
 	"runtime/metrics"
+	"time"
 )
 
 // The server makes three bytes of garbage for each that it stores. Beside large state in memory, the collector would
 // let that grow as large as the state. So while blocks stream through the server, a collection begins at half of that.
 const largeHeap = 1 << 30
 
+// Beside state on disk the heap is mostly blocks, which have no pointers. A collection is cheap then, and begins
+// at a quarter of the heap, but not below this.
+const leastGarbage = 48 << 20
+
+// A purge loads many blocks under a lock, and none is evicted meanwhile. So the heap is watched for a while longer.
+const looksAfterEviction = 200
+
 // collect looks at the heap after each eviction, until ctx ends.
 func collect(ctx context.Context, evicted <-chan struct{}) {
-	s := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/objects:bytes"}, {Name: "/gc/gogc:percent"}, {Name: "/gc/gomemlimit:bytes"}}
-	for {
+	s := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/objects:bytes"}, {Name: "/gc/gogc:percent"}, {Name: "/gc/gomemlimit:bytes"},
+		{Name: "/gc/scan/heap:bytes"}}
+	ticker := time.NewTicker(evictEvery)
+	defer ticker.Stop()
+	for looks := 0; ; looks-- {
+		var tick <-chan time.Time
+		if looks > 0 {
+			tick = ticker.C
+		}
 		select {
 		case <-ctx.Done():
 			return
 		case <-evicted:
+			looks = looksAfterEviction
+		case <-tick:
 		}
 		metrics.Read(s)
-		if (heap{s[0].Value.Uint64(), s[1].Value.Uint64(), s[2].Value.Uint64(), s[3].Value.Uint64()}).littered() {
+		if (heap{s[0].Value.Uint64(), s[1].Value.Uint64(), s[2].Value.Uint64(), s[3].Value.Uint64(), s[4].Value.Uint64()}).littered() {
 			runtime.GC()
 		}
 	}
 }
 
-type heap struct{ live, all, gogc, limit uint64 }
+type heap struct{ live, all, gogc, limit, scanned uint64 }
 
 // littered reports whether a collection is due. None is if the program has tuned the collector.
 func (h heap) littered() bool {
-	return h.gogc == 100 && h.limit == math.MaxInt64 && h.live >= largeHeap && h.all > h.live+h.live/2
+	return h.gogc == 100 && h.limit == math.MaxInt64 && (h.live >= largeHeap && h.all > h.live+h.live/2 ||
+		h.all > h.live+max(leastGarbage, h.live/4, 2*h.scanned))
 }
