@@ -87,7 +87,7 @@ The exit status is 1 if a measurement failed or a result was wrong. A row that f
 	fl.IntVar(&o.Transaction, "transaction", 2_000_000, "rows of the transaction of group memory")
 	fl.Var((*settings.Bytes)(&o.Budget), "budget", "memory of each task for state on disk, in group memory")
 	fl.IntVar(&o.Parallel, "parallel", 1, "tasks of each step, Askback's and Flink's")
-	fl.StringVar(&s.profiles, "profiles", "", "directory for profiles of the measured part of Askback's jobs; profiling changes the figures")
+	fl.StringVar(&s.profiles, "profiles", "", "existing directory for profiles of the measured part of Askback's jobs; profiling changes the figures")
 	fl.BoolVar(&r.json, "json", false, "print all figures as JSON instead of the table")
 	return c
 }
