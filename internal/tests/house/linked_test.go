@@ -20,9 +20,9 @@ var optional = map[string][]string{
 	"github.com/twmb/franz-go/pkg/sr":    {"format/avro", "format/protobuf"},
 	"github.com/twmb/avro":               {"format/avro"},
 	"github.com/cockroachdb":             {"state/disk"},
-	"github.com/jackc":                   {"connect/postgres", "examples/nginx"},
+	"github.com/jackc":                   {"connect/postgres", "examples/nginx", "examples/bank"},
 	module + "/connect/kafka":            {"connect/kafka", "examples/orders"},
-	module + "/connect/postgres":         {"connect/postgres", "examples/nginx"},
+	module + "/connect/postgres":         {"connect/postgres", "examples/nginx", "examples/bank"},
 	module + "/connect/connecttest":      {"connect/connecttest"},
 	module + "/internal/testkit":         {},
 }
