@@ -13,6 +13,7 @@ import (
 
 // Every job of Askback's has the right results, and no commit is wrong.
 func TestBenchTables(t *testing.T) {
+	suite.System(t)
 	r := benchTables(t, "--peers none --kills 5 --rate 50 --duration 1s --transaction 5000")
 	if len(r.Rows) != 19 || r.Rows[0].Reached != "must" || r.Figures["kills-large"][0] < 5 {
 		t.Errorf("want 19 rows, no wrong commit, and a large one before each kill: %+v", r)
@@ -20,7 +21,8 @@ func TestBenchTables(t *testing.T) {
 }
 
 func TestBenchTablesFlink(t *testing.T) {
-	if suite.System(t); !nightly.Long() {
+	suite.System(t)
+	if !nightly.Long() {
 		t.Skip("only in the nightly run: it builds and starts a second version of Flink")
 	}
 	if _, err := exec.LookPath("mvn"); err != nil {
@@ -32,7 +34,6 @@ func TestBenchTablesFlink(t *testing.T) {
 }
 
 func benchTables(t *testing.T, flags string) (r bench.Tables) {
-	suite.System(t)
 	t.Parallel()
 	out, progress, err := compared(t.Context(), strings.Fields("bench tables --json --rows 1000 --changes 2000 "+flags)...)
 	if t.Log(progress); strings.Contains(progress, "there is no initdb") {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/askback/askback/connect/postgres"
 	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/table"
 )
@@ -30,6 +31,7 @@ func (j *job) says(text string) {
 
 // The files of the server are put back with the slot, and its new log passes the job's position.
 func TestFollowRestoredServer(t *testing.T) {
+	suite.System(t)
 	for name, c := range map[string]struct{ lost, other string }{
 		"lost":      {lost: "UPDATE t SET n = 1"},
 		"skipped":   {other: "UPDATE t SET n = 2"},
@@ -67,6 +69,7 @@ func TestFollowRestoredServer(t *testing.T) {
 
 // The first chunk has 16 rows, and the next must begin where the index goes on.
 func TestFollowKeysAcrossChunks(t *testing.T) {
+	suite.System(t)
 	keys := map[string]string{
 		"pair": "(i % 3, CASE WHEN i % 2 = 0 THEN i::text END || 'x,\"', i)::pair", "feeling": "(enum_range(NULL::mood))[i]", "ext.citext": "chr(65 + i % 2 * 32 + i % 26) || i",
 		`text COLLATE "und-x-icu"`: "chr(65 + i % 2 * 32 + i % 26) || i", "char(9)": "i", "real": "i / 7.0", "money": "i * 1000", "int[]": "ARRAY[i % 3, i]", "bytea": "int4send(i)",
@@ -108,6 +111,7 @@ func TestFollowKeysAcrossChunks(t *testing.T) {
 }
 
 func TestFollowSwappedSchema(t *testing.T) {
+	suite.System(t)
 	w, v := newWorld(t, pairs+"CREATE SCHEMA next; CREATE TABLE next.t (LIKE t INCLUDING ALL); INSERT INTO next.t VALUES (7, 7); CREATE PUBLICATION askback FOR TABLE t, next.t"), newView()
 	j := w.start(into[pair](v))
 	j.shows(v, pairsText)
@@ -117,6 +121,7 @@ func TestFollowSwappedSchema(t *testing.T) {
 
 // A table that its publication does not name can leave it for a time.
 func TestFollowGapsInThePublication(t *testing.T) {
+	suite.System(t)
 	const leaf = `CREATE TABLE top (id int PRIMARY KEY, n int NOT NULL) PARTITION BY RANGE (id); CREATE TABLE t PARTITION OF top DEFAULT; INSERT INTO t VALUES (1, 1);
 		CREATE PUBLICATION askback FOR TABLE top`
 	for schema, statements := range map[string][]string{
@@ -140,6 +145,7 @@ func TestFollowGapsInThePublication(t *testing.T) {
 
 // A script that goes on after an error must not publish a table that has no usable key.
 func TestFollowAdviceBreaksNoUpdate(t *testing.T) {
+	suite.System(t)
 	w := newWorld(t, "")
 	for _, schema := range []string{"CREATE TABLE t (id int, n int)", "CREATE TABLE t (id int PRIMARY KEY DEFERRABLE, n int)", pairs + "CREATE TABLE child () INHERITS (t)"} {
 		w.dir = t.TempDir()
@@ -152,6 +158,7 @@ func TestFollowAdviceBreaksNoUpdate(t *testing.T) {
 }
 
 func TestFollowChangesWithoutTheirKey(t *testing.T) {
+	suite.System(t)
 	w := newWorld(t, pairs+publish+"CREATE UNIQUE INDEX by_n ON t (n)")
 	var got atomic.Int64
 	declare := func(db *postgres.Database) {
@@ -165,6 +172,7 @@ func TestFollowChangesWithoutTheirKey(t *testing.T) {
 
 // The order of the keys changes between two chunks.
 func TestFollowOrderChangesDuringCopy(t *testing.T) {
+	suite.System(t)
 	w := newWorld(t, `CREATE TABLE t (id text COLLATE "C" PRIMARY KEY); INSERT INTO t SELECT chr(c + i) FROM generate_series(0, 25) i, unnest('{65,97}'::int[]) c;`+publish)
 	var rows atomic.Int64
 	gate = func() {
@@ -199,6 +207,7 @@ func (g *gated) Scan(v any) error {
 
 // The first commit is in the log, and waits unseen for a standby. The others are open when the copy begins.
 func TestFollowTransactionsAroundTheCopy(t *testing.T) {
+	suite.System(t)
 	w, v := newWorld(t, pairs+publish, "synchronous_standby_names=*", "max_prepared_transactions=1", "synchronous_commit=local"), newView()
 	other := func(db *postgres.Database) {
 		watch(newView(), "other", postgres.Table[struct{ ID int }](db, "u"), plain)
@@ -224,6 +233,7 @@ func TestFollowTransactionsAroundTheCopy(t *testing.T) {
 
 // The mirror must not go on to cut values to the type that a column had at its start.
 func TestFollowIntoWidenedColumn(t *testing.T) {
+	suite.System(t)
 	w := newWorld(t, "CREATE TABLE t (id int PRIMARY KEY, n float8); INSERT INTO t VALUES (1, 1); CREATE TABLE m (id int PRIMARY KEY, n int);"+publish)
 	type row struct {
 		ID int64
@@ -241,6 +251,7 @@ func mirrorTo[T any](w *world, t table.Table[T]) {
 
 // Values come back as they were, by the copy and by the log, and through the stage and through parameters.
 func TestFollowAndMirrorKeepValues(t *testing.T) {
+	suite.System(t)
 	type row struct {
 		ID        int64
 		Text, Pad *string
@@ -266,6 +277,7 @@ func TestFollowAndMirrorKeepValues(t *testing.T) {
 }
 
 func TestFollowTextThatIsNoUnicode(t *testing.T) {
+	suite.System(t)
 	w, v := newWorld(t, "CREATE DATABASE raw TEMPLATE template0 ENCODING 'SQL_ASCII' LOCALE 'C'"), newView()
 	w.config.DSN = func() (string, error) { return w.pg.DSN() + " dbname=raw", nil }
 	w.db = must.Get(sql.Open("pgx", must.Get(w.config.DSN())))
@@ -278,6 +290,7 @@ func TestFollowTextThatIsNoUnicode(t *testing.T) {
 
 // The job's own writes are in the log that it reads. The target gets a column and a foreign key while it runs.
 func TestFollowIntoTheSameDatabase(t *testing.T) {
+	suite.System(t)
 	w := newWorld(t, pairs+"CREATE TABLE m (id int PRIMARY KEY, n int UNIQUE); CREATE PUBLICATION askback FOR ALL TABLES")
 	j := w.start(func(db *postgres.Database) { mirrorTo(w, postgres.Table[pair](db, "t").Parallel(2)) })
 	const swap = "UPDATE t SET n = 30 - n WHERE id < 3"

@@ -12,6 +12,7 @@ import (
 
 	"github.com/askback/askback/connect/postgres"
 	"github.com/askback/askback/faults"
+	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/table"
 )
@@ -58,6 +59,7 @@ func killer(r *rand.Rand, control chan *faults.Controller) func() {
 
 // Money moves between accounts and banks, accounts change their keys and are replaced, and some have large notes.
 func TestFollowTotalIsConstantUnderKills(t *testing.T) {
+	suite.System(t)
 	w := newWorld(t, `CREATE TABLE accounts (id bigint PRIMARY KEY, bank int NOT NULL, cents bigint NOT NULL, note text NOT NULL);
 		ALTER TABLE accounts ALTER note SET STORAGE EXTERNAL;
 		CREATE TABLE banks (id int PRIMARY KEY, cents bigint NOT NULL);
@@ -129,6 +131,7 @@ func TestFollowTotalIsConstantUnderKills(t *testing.T) {
 
 // The sink writes each value once, so its table shows what the source has lost or repeated.
 func TestFollowChangesComeOnceUnderKills(t *testing.T) {
+	suite.System(t)
 	w := newWorld(t, `CREATE TABLE t (id int PRIMARY KEY, n int NOT NULL); INSERT INTO t SELECT i, 0 FROM generate_series(1, 10000) i;
 		CREATE TABLE got (place serial, op text, id int, n int);`+publish)
 	type got struct {

@@ -25,6 +25,7 @@ const partitions = `CREATE TABLE t (id int PRIMARY KEY, n int NOT NULL) PARTITIO
 
 // Each statement changes rows without sending them. An update follows it at once, and must not be seen without it.
 func TestFollowSilentChanges(t *testing.T) {
+	suite.System(t)
 	for name, c := range map[string]struct {
 		schema     string
 		statements []string
@@ -66,6 +67,7 @@ func TestFollowSilentChanges(t *testing.T) {
 }
 
 func TestFollowRenamedLabel(t *testing.T) {
+	suite.System(t)
 	w, v := newWorld(t, "CREATE TYPE mood AS ENUM ('sad'); CREATE TABLE t (id int PRIMARY KEY, moods mood[]); INSERT INTO t VALUES (1, '{sad}');"+publish), newView()
 	j := w.start(into[struct{ Moods []string }](v))
 	j.shows(v, "SELECT '[sad]'")
@@ -74,6 +76,7 @@ func TestFollowRenamedLabel(t *testing.T) {
 }
 
 func TestFollowUpgrades(t *testing.T) {
+	suite.System(t)
 	w, v, u := newWorld(t, pairs+publish+`CREATE SCHEMA "S"; CREATE TABLE "S".u (id int PRIMARY KEY, n int); INSERT INTO "S".u VALUES (5, 5)`), newView(), newView()
 	j := w.start(into[pair](v))
 	j.shows(v, pairsText)
@@ -103,6 +106,7 @@ func TestFollowUpgrades(t *testing.T) {
 
 // The copy waits for a transaction that has a lock on the table. Meanwhile rows get updates without their large values, and vanish.
 func TestFollowPatchOfRowThatTheCopyNeverSaw(t *testing.T) {
+	suite.System(t)
 	w, v := newWorld(t, `CREATE TABLE t (id int PRIMARY KEY, n int NOT NULL, note text); ALTER TABLE t ALTER note SET STORAGE EXTERNAL;
 		INSERT INTO t SELECT i, 0, `+large+` FROM generate_series(1, 4) i;`+publish), newView()
 	holder, err := w.db.Begin()
@@ -132,6 +136,7 @@ func TestFollowPatchOfRowThatTheCopyNeverSaw(t *testing.T) {
 }
 
 func TestFollowTypes(t *testing.T) {
+	suite.System(t)
 	type base struct{ Small int16 }
 	type all struct {
 		base
@@ -173,6 +178,7 @@ func TestFollowTypes(t *testing.T) {
 }
 
 func TestFollowNullInPlainField(t *testing.T) {
+	suite.System(t)
 	w, v := newWorld(t, pairs+publish+"ALTER TABLE t ALTER n DROP NOT NULL"), newView()
 	j := w.start(into[pair](v))
 	j.shows(v, pairsText)
@@ -189,6 +195,7 @@ func TestFollowNullInPlainField(t *testing.T) {
 }
 
 func TestFollowChanges(t *testing.T) {
+	suite.System(t)
 	w := newWorld(t, `CREATE TABLE t (id int PRIMARY KEY, n int, note text); ALTER TABLE t ALTER note SET STORAGE EXTERNAL; INSERT INTO t VALUES (1, 1, '');`+publish)
 	type row struct {
 		ID, N int64
@@ -226,6 +233,7 @@ truncate t[0 0] [0 0 0] [] true`)
 
 // The SQL that the check prints is all that a new role needs.
 func TestFollowCheckPrintsWhatIsMissing(t *testing.T) {
+	suite.System(t)
 	w, v := newWorld(t, pairs+"CREATE ROLE reader LOGIN; ALTER TABLE t ENABLE ROW LEVEL SECURITY, REPLICA IDENTITY NOTHING"), newView()
 	w.config.DSN = func() (string, error) { return w.pg.DSN() + " user=reader", nil }
 	mend := func(with ...string) {
@@ -264,6 +272,7 @@ func TestFollowCheckRefuses(t *testing.T) {
 }
 
 func TestFollowGoesOnAfterARowIsCorrected(t *testing.T) {
+	suite.System(t)
 	w := newWorld(t, "CREATE TABLE things (id int PRIMARY KEY, n int); INSERT INTO things VALUES (1, 1); CREATE PUBLICATION askback FOR TABLE things")
 	type row struct{ ID, N int }
 	v := newView()

@@ -19,6 +19,7 @@ import (
 	"github.com/askback/askback/internal/jobdir"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/stream"
 )
 
@@ -29,6 +30,7 @@ func (j *job) confirms() {
 }
 
 func TestFollowIdleTablesKeepNoLogAndShutdownGoesOn(t *testing.T) {
+	suite.System(t)
 	w, v := newWorld(t, pairs+publish+"CREATE TABLE other (n int)"), newView()
 	j := w.start(into[pair](v))
 	j.shows(v, pairsText)
@@ -53,6 +55,7 @@ func (w *world) shutsDown() {
 }
 
 func TestFollowBackpressure(t *testing.T) {
+	suite.System(t)
 	w := newWorld(t, "CREATE TABLE t (id int PRIMARY KEY, note text);"+publish)
 	type row struct{ Note string }
 	var got atomic.Int64
@@ -86,6 +89,7 @@ func TestFollowBackpressure(t *testing.T) {
 }
 
 func TestFollowLostSlot(t *testing.T) {
+	suite.System(t)
 	for name, c := range map[string]struct{ lose, want string }{
 		"dropped":     {"SELECT pg_drop_replication_slot('" + slotName + "')", "no replication slot " + slotName},
 		"invalidated": {"SELECT pg_logical_emit_message(true, 'x', repeat('x', 5000000)); SELECT pg_switch_wal(); CHECKPOINT", "max_slot_wal_keep_size"},
@@ -108,6 +112,7 @@ func TestFollowLostSlot(t *testing.T) {
 }
 
 func TestFollowSavepointBehindTheSlot(t *testing.T) {
+	suite.System(t)
 	w, v, then := newWorld(t, pairs+publish), newView(), newView()
 	both := func(db *postgres.Database) {
 		into[pair](v)(db)
@@ -139,6 +144,7 @@ func TestFollowSavepointBehindTheSlot(t *testing.T) {
 }
 
 func TestFollowSlotOfAnotherJob(t *testing.T) {
+	suite.System(t)
 	w, v := newWorld(t, pairs+publish), newView()
 	j := w.start(into[pair](v))
 	j.shows(v, pairsText)
@@ -155,6 +161,7 @@ func TestFollowSlotOfAnotherJob(t *testing.T) {
 }
 
 func TestFollowZombieIsEvicted(t *testing.T) {
+	suite.System(t)
 	w, v := newWorld(t, pairs+publish), newView()
 	j := w.start(into[pair](v))
 	j.shows(v, pairsText)

@@ -19,7 +19,6 @@ import (
 	"github.com/askback/askback/connect/postgres"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/pgtest"
-	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/table"
 )
@@ -35,7 +34,6 @@ type world struct {
 }
 
 func newWorld(t *testing.T, schema string, settings ...string) *world {
-	suite.System(t)
 	t.Parallel()
 	return worldOf(t, pgtest.StartLogical(t, settings...), schema)
 }
