@@ -194,7 +194,7 @@ func (e *expected) operators(d *view.Description) {
 		for _, t := range tasksIn(d, o.Name) {
 			sum.Consumed, sum.Emitted, sum.Restarts = sum.Consumed+t.Consumed-t.ConsumedMarks, sum.Emitted+t.Emitted-t.EmittedMarks, sum.Restarts+t.Restarts
 		}
-		e.add(o.Name, o.Tasks, o.Tasks, atRest, o.Activity, sum.Consumed, sum.Emitted, sum.Restarts, o.DeadTuples, o.DroppedTuples, o.LateTuples)
+		e.add(o.Name, o.Tasks, o.Tasks, atRest, o.Activity, sum.Consumed, sum.Emitted, sum.Restarts, o.DeadTuples, o.DroppedTuples, o.LateTuples, o.UnmatchedTuples)
 	}
 }
 
@@ -317,7 +317,7 @@ func operatorLines(u user) (e expected) {
 			}
 		}
 		e.add(t.Task, atRest, t.Activity, held, t.Consumed-t.ConsumedMarks, t.Emitted-t.EmittedMarks, t.StateKeys, t.RetainedBytes, t.Restarts, t.ProcessMissed, t.ProcessReplayed,
-			t.ProcessSnapshots, t.DeadTuples, t.DroppedTuples, t.LateTuples, t.Supervisor, t.Slot)
+			t.ProcessSnapshots, t.DeadTuples, t.DroppedTuples, t.LateTuples, t.UnmatchedTuples, t.Supervisor, t.Slot)
 	}
 	for _, edge := range d.Topology.Edges {
 		e.add(edge.From, edge.To, edge.Stream, edge.Way(), atRest)
