@@ -280,6 +280,7 @@ func TestFollowTextThatIsNoUnicode(t *testing.T) {
 	suite.System(t)
 	w, v := newWorld(t, "CREATE DATABASE raw TEMPLATE template0 ENCODING 'SQL_ASCII' LOCALE 'C'"), newView()
 	w.config.DSN = func() (string, error) { return w.pg.DSN() + " dbname=raw", nil }
+	must.Do(t, w.db.Close())
 	w.db = must.Get(sql.Open("pgx", must.Get(w.config.DSN())))
 	w.exec("CREATE TABLE t (id int PRIMARY KEY, n int, note text); INSERT INTO t VALUES (1, 1, 'é');" + publish)
 	j := w.start(into[struct{ Note string }](v))
