@@ -23,7 +23,7 @@ type Itemizer func(key, data []byte, row operator.Ref) (_, _ []byte, _ error)
 
 // Itemize returns the part that turns changes into items.
 func Itemize(x operator.Host, rows Types, of Itemizer) *operator.Part {
-	var key, data []byte
+	key, data := []byte{}, []byte{} // never nil, which a tuple would tell from empty
 	item, next := new(Item), x.Output(0).At
 	return &operator.Part{Ports: []operator.Push{{At: func(v operator.Ref) {
 		var err error

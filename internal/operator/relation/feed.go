@@ -53,8 +53,8 @@ type Reading struct {
 	Signs bool
 }
 
-// NewFeed returns the feed of a task.
-func NewFeed(x operator.Host) *Feed { return &Feed{x: x, next: x.Output(0).At} }
+// NewFeed returns the feed of a task. Its key is never nil, which a tuple would tell from an empty one.
+func NewFeed(x operator.Host) *Feed { return &Feed{x: x, next: x.Output(0).At, key: []byte{}} }
 
 // Part returns the step's part.
 func (f *Feed) Part(r Reading) *operator.Part {

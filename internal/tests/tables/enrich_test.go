@@ -90,6 +90,28 @@ func TestEnrichKeepsTheEventTimeOfItsStream(t *testing.T) {
 	}
 }
 
+// An empty key is encoded alike whether or not the task has had another before it.
+func TestEmptyKeys(t *testing.T) {
+	streamtest.KillEverywhere(t, func(t testing.TB, h *streamtest.Harness) {
+		in := streamtest.In[row](h, "in")
+		log := table.Transactions(in.Stream(), "log", func(row) bool { return true })
+		rows := table.From(log, "rows", func(r row, to *table.Editor[string, row]) error {
+			if r.A > 0 {
+				to.Put(r.C, r)
+			}
+			return nil
+		})
+		sums := table.Group(rows, "sums", func(r row) string { return r.C }, table.Sum(row.key))
+		out := streamtest.Out(h, "out", table.Changes(sums, "changes"))
+		in.Send(row{A: 1, C: "a"})
+		h.Checkpoint()
+		in.Send(row{}, row{A: 2}, row{A: 3})
+		if h.Finish(); len(out.Values()) != 4 {
+			t.Errorf("got %v, want four changes", out.Values())
+		}
+	})
+}
+
 // Tables of several streams share their rounds. One that is loaded holds all back until it is whole.
 func TestTablesOfSeveralStreams(t *testing.T) {
 	streamtest.KillEverywhere(t, func(t testing.TB, h *streamtest.Harness) {
