@@ -81,9 +81,10 @@ func asChild(answer func(request string) error, run func(context.Context) error)
 
 // A job is all that a child needs to build a topology, which it runs by itself or as a worker.
 type job struct {
-	Kind          string // life, state, mirror, cost, a word count, or one of job.orders
+	Kind          string // life, state, mirror, cost, whole, a word count, or one of job.orders
 	Server        string // the address of the observer, of Kafka, NATS or PostgreSQL
 	Input, Output string // files, directories, topics or a stream
+	Whole         string // the name of one of wholeJobs
 	Parallel      int
 	Upgraded      bool          // the second version of life
 	Cost          time.Duration // of each value in the keyed step of life
@@ -111,6 +112,8 @@ func (j job) topology() (topology.Topology, error) {
 		return j.state(), nil
 	case mirrorJob:
 		return j.mirror(), nil
+	case wholeJob:
+		return j.whole(), nil
 	case "wordcount", "wordcount-typed":
 		return j.words()
 	}
@@ -181,13 +184,17 @@ func (l *localRun) run(ctx context.Context, t topology.Topology) (err error) {
 	switch l.Kind {
 	case "loop":
 		err = l.loop()
+	case wholeLoop:
+		err = l.wholeLoop()
+	case wholeJob:
+		_, err = askback.Run(ctx, t, askback.WithDir(l.Output+"-store"))
 	case stateJob, mirrorJob:
 		_, err = askback.Run(ctx, t, askback.WithDir(filepath.Join(os.TempDir(), "run")), faults.Control(l.control.Store),
 			askback.OnEvent(func(e askback.Event) { fmt.Fprintln(os.Stderr, e) }))
 	default:
 		_, err = askback.Run(ctx, t)
 	}
-	if finite := l.Kind == "loop" || l.Kind == "read" || l.Kind == "logged"; err == nil && finite {
+	if finite := l.Kind == "loop" || l.Kind == "read" || l.Kind == "logged" || l.Whole != ""; err == nil && finite {
 		err = l.answer(usageRequest)
 		<-ctx.Done() // the end of a child would fail its trial
 	}

@@ -35,7 +35,7 @@ func Commands(roles ...*cobra.Command) []*cobra.Command {
 // prints that.
 func suites(page *rig.Page) *cobra.Command {
 	var all []*cobra.Command
-	for _, s := range []suite{new(compareSuite), new(scoresSuite), new(connectorsSuite), new(lifeSuite), new(stateSuite), new(tablesSuite)} {
+	for _, s := range []suite{new(compareSuite), new(scoresSuite), new(jobsSuite), new(connectorsSuite), new(lifeSuite), new(stateSuite), new(tablesSuite)} {
 		r := &runner{page: page}
 		c := s.command(r)
 		c.Args, c.Flags().SortFlags = cobra.NoArgs, false
@@ -52,14 +52,14 @@ func markdownCommand() *cobra.Command {
 		Short: "Run several benchmarks, and print their tables as Markdown",
 		Long: `Markdown runs benchmarks one after another, and prints a section of Markdown for each: its command, its tables, the
 machine and the commit. Each argument is what would follow "askback bench", and is split at spaces. Without arguments it
-runs scores, connectors, life, state and tables with their defaults, which takes hours.
+runs scores, jobs, connectors, life, state and tables with their defaults, which takes hours.
 
 A benchmark that fails does not stop the others. The exit status is then 1, or 2 if its command line was wrong.`,
 		Example: `  askback bench markdown > tables.md
   askback bench markdown "scores --repeat 3" "life --peers none"`,
 		RunE: func(cmd *cobra.Command, lines []string) (err error) {
 			if len(lines) == 0 {
-				lines = []string{"scores", "connectors", "life", "state", "tables"}
+				lines = []string{"scores", "jobs", "connectors", "life", "state", "tables"}
 			}
 			ctx := interrupt.Context(cmd.Context(), syscall.SIGHUP)
 			for _, line := range rig.Rounds(ctx, 1, func(int) []string { return lines }) {
