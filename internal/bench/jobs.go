@@ -93,8 +93,8 @@ func (s *jobsSuite) prepare(r *runner) error {
 	s.Machine, s.Commit, s.Figures, s.Errors = workloads.Machine(), workloads.Commit(), map[string][]float64{}, r.failed
 	s.expected = map[string]digest{}
 	o := s.Options
-	if o.Against != "" && exec.CommandContext(r.ctx, o.Against, "bench", "jobs", "--repeat=1", "--orders=10", "--help").Run() != nil {
-		return require(false, "--against %s: want the path of an askback that has bench jobs", o.Against)
+	if _, err := exec.LookPath(o.Against); o.Against != "" && err != nil {
+		return require(false, "--against: %v: want the path of an askback that has bench jobs", err)
 	}
 	return cmp.Or(among("--only", o.Only, jobGroups()), atLeast("--repeat", o.Repeat, 1), atLeast("--orders", o.Orders, 10),
 		require(o.Budget >= 16<<20, "--budget: want 16MiB or more"))
