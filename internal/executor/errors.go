@@ -33,7 +33,7 @@ func permanent(err error) bool {
 func ofLog(err error) bool {
 	return is[*recovery.DivergedError](err) || is[*recovery.ReplayError](err) || is[*recovery.WentBackError](err) ||
 		errors.Is(err, checkpoint.ErrFenced) || errors.Is(err, checkpoint.ErrDamaged) || errors.Is(err, task.ErrSnapshot) ||
-		errors.Is(err, stored.ErrNewer) || errors.Is(err, state.ErrKind)
+		errors.Is(err, changelog.ErrDamaged) || errors.Is(err, stored.ErrNewer) || errors.Is(err, state.ErrKind)
 }
 
 // is reports whether err is, or wraps, an error of a type.

@@ -22,7 +22,9 @@ type cache struct {
 	misses  uint64
 
 	ordering
-	wanted KeyList // see want
+	wanted    KeyList // see want
+	filter    filter
+	unwritten bool // an entry may have changed since Keys wrote all to the engine
 }
 
 // complete reports whether all entries are cached, so that a miss needs no read.
@@ -38,7 +40,7 @@ func (h *cache) empty() {
 	h.m.closeWatches()
 	h.charge(-h.bytes)
 	m := h.m
-	*h = cache{d: h.d, m: m, head: h.head, misses: h.misses, readers: h.readers, chunks: make([]*chunk, 1), ordering: ordering{floor: m.nextSeq}}
+	*h = cache{d: h.d, m: m, head: h.head, misses: h.misses, readers: h.readers, chunks: make([]*chunk, 1), ordering: ordering{floor: m.floorAt(m.nextSeq)}}
 	if h.d.settings.Strict {
 		h.unused = pinned - 1
 	}
@@ -51,7 +53,7 @@ func (h *cache) find(q probe) (s slot) {
 	switch at, c := h.m.find(q); {
 	case c != nil:
 		s = slot{c, h.chunks[at/pageSize], at % pageSize}
-	case h.complete():
+	case h.lacks(q):
 		return slot{}
 	default:
 		h.d.makeRoom()
@@ -73,15 +75,19 @@ func (s slot) asRow() Row {
 
 // miss is At for a key that is not in the index.
 func (h *cache) miss(q probe) unsafe.Pointer {
-	h.d.makeRoom()
-	s := h.read(q)
+	lacks, s := h.lacks(q), slot{}
+	if h.d.makeRoom(); lacks {
+		s = h.admit(q, nil, false)
+	} else {
+		s = h.read(q)
+	}
 	h.touch(s.place(), s.cell)
 	return s.value()
 }
 
 // touch is At for a key that is.
 func (h *cache) touch(at place, c *cell) {
-	if !h.noted(c) {
+	if h.unwritten = true; !h.noted(c) {
 		h.change(slot{c, h.chunks[at/pageSize], at % pageSize})
 	}
 	h.pinWritten(c)
@@ -100,8 +106,10 @@ func (h *cache) change(s slot) {
 			m.outdate(s.number())
 		}
 	} else {
-		s.of.numbers[s.i] = m.nextSeq
-		h.newest = append(h.newest, numberedPlace{m.nextSeq, s.place()})
+		if !m.unordered {
+			s.of.numbers[s.i] = m.nextSeq
+			h.newest = append(h.newest, numberedPlace{m.nextSeq, s.place()})
+		}
 		m.nextSeq++
 		m.len++
 		h.lives++

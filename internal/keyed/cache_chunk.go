@@ -90,10 +90,10 @@ func (s slot) clearChanged(flag uint32) {
 
 // put returns the operation that brings the entry inLog or inEngine, and takes it for done.
 func (s slot) put(where uint32) byte {
-	if s.has(where) {
+	had := s.has(where)
+	if s.mark |= where; had || s.of.cache.m.unordered {
 		return diskUpdate
 	}
-	s.mark |= where
 	return diskInsert
 }
 

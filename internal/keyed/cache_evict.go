@@ -97,7 +97,7 @@ func (h *cache) evict(k *chunk, lenient bool) {
 // move gives a cell another round in the cache.
 func (h *cache) move(s slot) {
 	d, q := h.d, h.m.probeOf(s.cell)
-	if d.thaw(s); len(d.unswept) > 0 { // neither the snapshot nor the base will come to its new chunk
+	if d.thaw(s); d.sweeping != nil { // neither the snapshot nor the base will come to its new chunk
 		d.writeBack(s)
 	}
 	to := h.newSlot(q)
@@ -120,15 +120,17 @@ func (h *cache) move(s slot) {
 
 // drop takes a cell out of the cache.
 func (h *cache) drop(s slot) {
+	hash := h.m.probeOf(s.cell).hash
 	if d := h.d; s.has(isLive) {
 		d.thaw(s)
 		if d.writeBack(s); s.has(d.changed) {
 			d.record(s.put(inLog), d.key, d.row)
 		}
 		h.raiseFloor(s.number() + 1)
+		h.filter.add(hash)
 		h.charge(-s.weight())
 		h.lives--
 	}
-	h.m.index.remove(h.m.probeOf(s.cell).hash, s.place())
+	h.m.index.remove(hash, s.place())
 	h.vacate(s)
 }

@@ -35,20 +35,20 @@ func (h *cache) probeBare(key []byte) probe {
 func (h *cache) read(q probe) slot {
 	var row []byte
 	var found bool
-	if d := h.d; !h.complete() {
-		if h.misses++; d.writable() {
-			d.key = h.appendKey(d.key[:0], q.head, q.text)
-			row, found = d.engine.Get(d.key)
-		}
-		d.check()
+	d := h.d
+	if h.tendFilter(); d.writable() {
+		d.key = h.appendKey(d.key[:0], q.head, q.text)
+		row, found = d.engine.Get(d.key)
 	}
+	d.check()
+	h.countRead(found)
 	return h.admit(q, row, found)
 }
 
 // admit gives a cell to a key that has none, with its row if that was found.
 func (h *cache) admit(q probe, row []byte, found bool) slot {
 	s := h.newSlot(q)
-	if found {
+	if h.d.credit.admitted++; found {
 		if h.decode(s, row); h.d.Err() != nil {
 			h.vacate(s)
 			h.d.check()
@@ -93,7 +93,7 @@ func (l *KeyList) Reset() { l.text, l.All = l.text[:0], l.All[:0] }
 
 // want names a key for the next fetch.
 func (h *cache) want(q probe) {
-	if _, c := h.m.find(q); c == nil {
+	if _, c := h.m.find(q); c == nil && !h.lacks(q) {
 		h.wanted.add(h.appendKey(h.wanted.text, q.head, q.text))
 	}
 }
@@ -104,11 +104,12 @@ func (h *cache) fetch() {
 	if h.wanted.Reset(); len(keys) == 0 || h.complete() || !d.writable() {
 		return
 	}
+	h.tendFilter()
 	slices.SortFunc(keys, bytes.Compare)
 	d.key = appendRows(d.key[:0], h.head.id, keyRows)
 	room, prefix := d.settings.Cache/4, len(d.key)
 	d.engine.GetAll(slices.CompactFunc(keys, bytes.Equal), int(min(room, mostFetched)), func(key, row []byte, found bool) bool {
-		h.misses++
+		h.countRead(found)
 		d.makeRoom()
 		room -= h.admit(h.probeBare(key[prefix:]), row, found).weight() + int64(h.m.stride) + cellBooks + int64(len(key))
 		return room >= 0

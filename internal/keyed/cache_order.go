@@ -105,6 +105,9 @@ func (o *ordering) noteGap(gap numberRange) {
 
 // first returns the first entry from n up to end.
 func (h *cache) first(n, end uint64) slot {
+	if h.m.unordered {
+		panic("state: the entries of map " + h.m.name + " have no numbers")
+	}
 	for n < end && h.m.len > 0 {
 		for _, g := range &h.gaps {
 			if g.has(n) {

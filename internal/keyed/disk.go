@@ -18,6 +18,9 @@ func (s *Store) OnDisk(d *Disk, at Place, log *changelog.Log) changelog.Backend 
 	return s.disk
 }
 
+// IsOnDisk reports whether the maps of a store, or of a view, are on disk.
+func (s *Store) IsOnDisk() bool { return s.disk != nil || s.of != nil && s.of.disk != nil }
+
 // DiskBytes returns the size of the store's files on the local disk.
 func (s *Store) DiskBytes() int64 {
 	if s.disk == nil || s.disk.engine == nil {
@@ -78,13 +81,13 @@ func (d *diskStore) check() {
 // writable opens the engine if need be, and reports whether it may be used.
 func (d *diskStore) writable() bool {
 	if d.engine == nil && d.err == nil {
-		d.err = d.openEngine(nil, changelog.Source{})
+		d.err = d.openEngine("", nil, changelog.Source{})
 	}
 	return d.err == nil
 }
 
-func (d *diskStore) openEngine(base []changelog.File, from changelog.Source) error {
-	engine, err := d.settings.Open(d.at.Dir, base, from)
+func (d *diskStore) openEngine(label string, base []changelog.File, from changelog.Source) error {
+	engine, err := d.settings.Open(d.at.Dir, label, base, from)
 	if err == nil {
 		d.setEngine(engine)
 	}

@@ -29,13 +29,13 @@ type Engine interface {
 
 	// Checkpoint commits, and begins a base. Unless it is exact, it may get later changes too. Wake is
 	// that of a Place.
-	Checkpoint(exact bool, wake func()) changelog.Base
+	Checkpoint(exact bool, wake func()) changelog.Checkpoint
 
 	// Size returns the bytes of its files.
 	Size() int64
 	// Dir returns a directory for other files, which goes with the engine.
 	Dir() string
-	// Err returns the first fault, a changelog.ErrLocal. It is cheap.
+	// Err returns the first fault: a changelog.ErrLocal, or the error of a download. It is cheap.
 	Err() error
 	Close()
 }
@@ -46,8 +46,11 @@ type Settings struct {
 	Cache  int64 // how many bytes of that are for decoded entries
 	// Strict is for tests: only the last pointer for reading and for writing of each map stays valid.
 	Strict bool
-	// Open returns an engine with the rows of a base, which may have no file. Dir is that of a Place.
-	Open func(dir string, base []changelog.File, from changelog.Source) (Engine, error)
+	// Open returns an engine with the rows of the local checkpoint of a label. Without a label it has
+	// those of a base, which may have no file. Dir is that of a Place.
+	Open func(dir, label string, base []changelog.File, from changelog.Source) (Engine, error)
+	// Kept returns the labels of the local checkpoints.
+	Kept func(dir string) []string
 }
 
 // LeastMemory is the least that a topology may declare.

@@ -16,6 +16,8 @@ import (
 //	map 'k' key     →  number kind value     kind counts in mapHead.kinds
 //	0               →  a piece with the heads of all maps
 //
+// An unordered map has no 'i' rows, and all its numbers are 0.
+//
 // A piece is records. Each is an operation and two texts with their lengths:
 //
 //	diskInsert  key of a 'k' row, its value     sets both rows

@@ -11,11 +11,19 @@ import (
 
 // Load implements changelog.Backend. It begins afresh after a fault, too.
 func (d *diskStore) Load(base []changelog.File, from changelog.Source) error {
+	return d.LoadKept("", base, from)
+}
+
+// Kept implements changelog.Keeper.
+func (d *diskStore) Kept() []string { return d.settings.Kept(d.at.Dir) }
+
+// LoadKept implements changelog.Keeper.
+func (d *diskStore) LoadKept(label string, base []changelog.File, from changelog.Source) error {
 	d.empty()
-	if d.err = nil; len(base) == 0 {
+	if d.err = nil; len(base) == 0 && label == "" {
 		return nil
 	}
-	if err := d.openEngine(base, from); err != nil {
+	if err := d.openEngine(label, base, from); err != nil {
 		return err
 	}
 	heads, ok := d.engine.Get(headsRow)
@@ -32,6 +40,7 @@ func (d *diskStore) Apply(piece []byte) error {
 			d.fail(errDiskPiece)
 		} else {
 			d.perform(op, key, row)
+			d.count(len(key) + len(row))
 		}
 	}
 	// The caches are empty. In their room the engine gathers changes, and writes a hot key only once.
@@ -42,6 +51,7 @@ func (d *diskStore) Apply(piece []byte) error {
 // Loaded implements changelog.Backend.
 func (d *diskStore) Loaded() error {
 	d.commit()
+	d.debt.frozen = d.debt.work
 	for _, h := range d.caches {
 		h.head.id = 0
 	}
@@ -61,7 +71,7 @@ func (d *diskStore) Adopt(from changelog.Backend) (bool, error) {
 	}
 	d.empty()
 	d.setEngine(warm.engine)
-	d.heads, d.err = warm.heads, nil
+	d.heads, d.debt, d.err = warm.heads, warm.debt, nil
 	warm.setEngine(nil)
 	warm.empty()
 	return true, d.Loaded()
@@ -110,7 +120,7 @@ func (h *cache) bind() (err error) {
 		h.head = mapHead{id: h.d.unusedID(), name: m.name, keys: m.kind.name}
 	}
 	head := &h.head
-	m.len, m.nextSeq, h.floor = 0, head.next, head.next
+	m.len, m.nextSeq, h.floor = 0, head.next, m.floorAt(head.next)
 	h.readers = make([]valueKind, len(head.kinds))
 	for i, k := range head.kinds {
 		if m.len += int(k.rows); k.rows == 0 && i != head.latest {

@@ -15,8 +15,10 @@ type journal struct {
 	frozen   []byte   // records of the snapshot that is being encoded
 	later    []byte   // records of changes since Freeze, which must follow those
 
-	unswept            []*chunk // those whose dirty entries the next base waits for
-	records, snapshots int      // since the last base began
+	sweeping           *diskBase // the base or checkpoint that waits for dirty entries
+	records, snapshots int       // since the last base began
+	debt               debt
+	credit             credit
 }
 
 // Freeze implements changelog.Backend.
@@ -31,6 +33,7 @@ func (d *diskStore) Freeze(anew bool) changelog.Base {
 	d.snapshots++
 	for _, h := range d.caches {
 		h.unpin()
+		h.ageFilter()
 		h.head.next, h.m.dirty = h.m.nextSeq, false
 		if old := d.headNamed(h.m.name); old == nil || !old.equal(&h.head) {
 			d.setHead(h.head.clone())
@@ -85,6 +88,9 @@ func (d *diskStore) Encode(budget int) (done bool, err error) {
 		}
 	}
 	d.flush(&d.frozen)
+	if owed := &d.debt; d.encoding {
+		owed.newest, owed.frozen = owed.work-owed.frozen, owed.work
+	}
 	d.encoding, d.todo = false, nil
 	return true, d.Err()
 }
@@ -98,6 +104,7 @@ func (d *diskStore) thaw(s slot) {
 	s.clearChanged(frozen)
 	d.encode(s)
 	d.records++
+	d.count(len(d.key) + len(d.row))
 	if d.frozen = appendDiskRecord(d.frozen, s.put(inLog), d.key, d.row); len(d.frozen) >= d.log.PieceSize() {
 		d.flush(&d.frozen)
 	}
@@ -121,6 +128,7 @@ func (d *diskStore) record(op byte, key, row []byte) {
 		return
 	}
 	d.records++
+	d.count(len(key) + len(row))
 	if d.later = appendDiskRecord(d.later, op, key, row); len(d.later) >= d.log.PieceSize() {
 		d.endEncoding()
 		d.flush(&d.later)
@@ -157,66 +165,4 @@ func (d *diskStore) writeBack(s slot) {
 func (d *diskStore) write(op byte, key, row []byte) {
 	d.perform(op, key, row)
 	d.commitAbove(min(d.settings.Cache/16, 1<<20))
-}
-
-// A base costs a write of each dirty entry, and the upload of what compactions have rewritten: all
-// files at worst. The changelog costs the time of a restore. So a base begins when the changelog
-// outweighs both costs, or when a shorter one has been there for many snapshots.
-const (
-	leastRuns       = 4
-	busyShare       = 4 // of the base
-	recordsPerEntry = 8 // that is cached
-	quietShare      = 16
-	quietSnapshots  = 256
-)
-
-// Rebase implements changelog.Backend.
-func (d *diskStore) Rebase(base, pieces int64) changelog.Base {
-	cached := 0
-	for _, h := range d.caches {
-		cached += h.lives
-	}
-	busy := pieces > base/busyShare && d.records >= recordsPerEntry*cached
-	quiet := pieces > base/quietShare && d.snapshots >= quietSnapshots
-	if pieces < leastRuns*int64(d.log.FileSize()) || !busy && !quiet {
-		return nil
-	}
-	d.records, d.snapshots, d.unswept = 0, 0, d.allChunks()
-	return &diskBase{d: d}
-}
-
-func (d *diskStore) checkpoint(exact bool) changelog.Base {
-	d.engine.Set(headsRow, d.appendHeads(nil))
-	return d.engine.Checkpoint(exact, d.at.Wake)
-}
-
-// A diskBase writes the dirty entries back, and is then a checkpoint of the engine.
-type diskBase struct {
-	d     *diskStore
-	files changelog.Base
-}
-
-func (b *diskBase) Step(budget int, put func(changelog.Upload)) (changelog.Progress, error) {
-	if b.files != nil {
-		return b.files.Step(budget, put)
-	}
-	d := b.d
-	for budget = max(1, budget); len(d.unswept) > 0 && budget > 0; d.unswept = d.unswept[1:] {
-		for s := range d.unswept[0].slots {
-			d.writeBack(s)
-			if budget -= 4; s.has(d.changed) { // a write takes as long as several encodings
-				s.mark |= isDirty
-			}
-		}
-	}
-	if len(d.unswept) == 0 && d.writable() {
-		b.files = d.checkpoint(false)
-	}
-	return changelog.Working, d.Err()
-}
-
-func (b *diskBase) Close(kept bool) {
-	if b.d.unswept = nil; b.files != nil {
-		b.files.Close(kept)
-	}
 }

@@ -18,6 +18,8 @@ type Map struct {
 	disk   *cache  // nil: the map is in memory
 	pages  []*page // by page number, beside rows
 
+	unordered bool // see Unordered
+
 	homes   *Homes // nil unless a Caller tracks the map
 	tracker *Homes // the same, once the map is restored
 

@@ -45,6 +45,10 @@ type copying struct {
 	gone          []byte // the entries that were deleted since they were written: each key after its length, its identity and its home
 	taken, graves int    // how many bytes of that are written, and how many entries are not
 	entries, work int    // written so far
+
+	release func() // of its Bulk; nil if it has none
+	place   uint64 // in that
+	inBulk  bool   // there is more
 }
 
 // Copy begins one. Piece is the work of one call of Ahead, and also as much as is left to Rest without a round. An entry
@@ -81,7 +85,9 @@ func (c *Copy) enrol() error {
 				}
 				c.yield(e)
 			})
-			k.watch = t.Rows.Watch(k.bury)
+			if k.watch, k.inBulk = t.Rows.Watch(k.bury), t.Bulk != nil; k.inBulk {
+				k.release = t.Bulk.Hold()
+			}
 			c.tables = append(c.tables, k)
 		}
 	}
@@ -130,7 +136,10 @@ func (c *Copy) begin() error {
 func (c *Copy) write(work int) error {
 	c.left = work
 	for _, k := range c.tables {
-		over := c.tell(k) && k.watch.Round(func(r Row, again bool) bool {
+		for k.inBulk && c.left > 0 && k.err == nil { // before any other entry of the table
+			k.place, k.inBulk = k.listBulk(k.place, 1+min(c.left/entryCost, bulkPiece))
+		}
+		over := !k.inBulk && c.tell(k) && k.watch.Round(func(r Row, again bool) bool {
 			k.entry.Revises, k.entry.Gone = again, false
 			k.row(r)
 			return c.left > 0 && k.err == nil
@@ -203,7 +212,9 @@ func (c *Copy) Rest() error {
 // Close ends the copy, whether it is complete or not.
 func (c *Copy) Close() {
 	for _, k := range c.tables {
-		k.watch.Close()
+		if k.watch.Close(); k.release != nil {
+			k.release()
+		}
 	}
 	c.tables = nil
 }

@@ -3,6 +3,7 @@ package operator
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/askback/askback/bolt"
@@ -147,6 +148,7 @@ func (o *outlet) all() error {
 		for r := o.Rows.From(0); r.Value != nil && o.err == nil; r = o.Rows.From(r.Number + 1) {
 			o.row(r)
 		}
+		o.listBulk(0, math.MaxInt)
 	}
 	return o.failure()
 }

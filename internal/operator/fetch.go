@@ -104,14 +104,17 @@ func (x *Instance) newFetcher(payload []byte, from tuple.Origin) *fetcher {
 	return f
 }
 
-// missing reports whether the last frame has needed the disk. If not, it does not pay to decode this one twice.
+// manyMisses is how many keys of a frame are read faster together.
+const manyMisses = 16
+
+// missing reports whether the last frame has often needed the disk. If not, it does not pay to decode this one twice.
 func (f *fetcher) missing() bool {
 	before, first := f.misses, !f.begun
 	f.misses, f.begun = 0, true
 	for _, t := range f.tables {
 		f.misses += t.Rows.Misses()
 	}
-	return first || f.misses != before
+	return first || f.misses-before >= manyMisses
 }
 
 // read gathers the keys of a frame. A tuple that fails here does so again when it is executed. No map is used

@@ -46,6 +46,9 @@ func (o *outlet) find(key []byte) error {
 			}
 		}
 	}
+	if o.Bulk != nil {
+		o.Bulk.Find(key, o.bulk)
+	}
 	return o.failure()
 }
 
@@ -75,6 +78,9 @@ func (x *Instance) List(name, table string, from uint64, most int, yield func(*E
 			return r.Number, true, nil
 		}
 		o.row(r)
+	}
+	if next, more = o.listBulk(max(from, bulkPlaces)-bulkPlaces, most); more && o.err == nil {
+		return bulkPlaces + next, true, nil
 	}
 	return 0, false, o.failure()
 }

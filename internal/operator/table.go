@@ -50,6 +50,8 @@ type Table struct {
 	Split func(r Row, notes []int64) (key []byte, v Ref)
 	// Find yields the rows of a key, and for those that are not there rows without a value. If it is nil, all are looked at.
 	Find func(key []byte, yield func(Row))
+	// Bulk, if not nil, has more entries. Such a table has one note and no values.
+	Bulk Bulk
 	// Near, if not nil, guesses the texts in Rows that the next value of a key will need; see Instance.Fetch.
 	Near func(key []byte, yield func(text []byte))
 

@@ -31,7 +31,8 @@ type keyedState struct {
 	files *changelog.Log // nil: the state is part of its snapshots
 	disk  bool
 
-	diskBytes int64 // see measureFiles
+	diskBytes    int64              // see measureFiles
+	endDownloads context.CancelFunc // nil unless a restore may have left some
 }
 
 func newKeyedState(cfg *Config) keyedState {
@@ -51,6 +52,9 @@ func (k *keyedState) useFiles(cfg *Config, opt changelog.Options, standby bool) 
 }
 
 func (k *keyedState) closeFiles() {
+	if k.endDownloads != nil {
+		k.endDownloads()
+	}
 	if k.files != nil {
 		k.files.Close()
 	}
@@ -115,8 +119,10 @@ func (d *snapshots) restoreKeyed(h *checkpoint.History, keyed [][]byte) error {
 		_, err = d.files.Adopt(standby.files)
 	}
 	if err == nil {
-		var loaded bool
-		loaded, err = d.files.Restore(m, sourceOf(d.ctx, &d.cfg, h))
+		ctx, cancel := context.WithCancel(d.ctx)
+		from, loaded := sourceOf(ctx, &d.cfg, h), false
+		from.Lasting, d.endDownloads = from.Ahead > 0, cancel
+		loaded, err = d.files.Restore(m, from)
 		d.promoted = d.promoted && !loaded
 	}
 	if errors.Is(err, changelog.ErrDamaged) {

@@ -7,6 +7,7 @@ import (
 	"io"
 	"path"
 	"slices"
+	"strings"
 	"sync/atomic"
 
 	"github.com/askback/askback/internal/keyed/changelog"
@@ -19,11 +20,12 @@ type base struct {
 	dir    string
 	made   chan struct{} // closed when files is set, or the engine has failed
 	files  []changelog.Upload
+	list   list
 	next   int // the first that was not put
 	closed atomic.Bool
 }
 
-func (e *engine) Checkpoint(exact bool, wake func()) changelog.Base {
+func (e *engine) Checkpoint(exact bool, wake func()) changelog.Checkpoint {
 	e.Commit()
 	e.bases++
 	b := &base{e: e, dir: fmt.Sprint("base", e.bases)}
@@ -53,7 +55,6 @@ func (b *base) make() error {
 	}
 	names, err := b.e.fs.List(b.dir)
 	slices.Sort(names)
-	var rest []byte
 	for _, name := range names {
 		if err != nil {
 			break
@@ -61,21 +62,25 @@ func (b *base) make() error {
 		if isTable(name) {
 			err = b.addTable(path.Join(b.dir, name))
 		} else if path.Ext(name) != ".log" { // it is empty, and with it Open would wait for a compaction
-			rest, err = b.appendFile(rest, name)
+			b.list.rest, err = b.appendFile(b.list.rest, name)
 		}
 	}
-	b.files = append(b.files, changelog.InMemory(rest))
+	b.files = append(b.files, changelog.InMemory(b.list.rest))
 	return err
 }
 
 func (b *base) addTable(name string) error {
 	fs := b.e.fs
-	known, _ := fs.contents.Load(name)
-	content, ok := known.(changelog.Content)
-	if !ok {
+	t := fs.table(name)
+	if t == nil || t.content.Name == "" {
 		return fmt.Errorf("table %s has no checksum", name)
 	}
+	content := t.content
+	b.list.tables = append(b.list.tables, content)
 	b.files = append(b.files, changelog.Upload{File: changelog.File{Content: content}, Open: func() (io.ReadCloser, error) {
+		if err := t.await(); err != nil {
+			return nil, err
+		}
 		return openChecked(fs.onDisk(name), content, func(err error) error {
 			if b.closed.Load() { // its files are gone, by no fault of the disk
 				return err
@@ -112,7 +117,14 @@ func (b *base) Step(_ int, put func(changelog.Upload)) (changelog.Progress, erro
 	return changelog.Complete, nil
 }
 
-func (b *base) Close(kept bool) {
+func (b *base) Close(kept bool) { b.end(kept) }
+
+func (b *base) Keep(label string) {
+	b.list.label = label
+	b.end(true)
+}
+
+func (b *base) end(kept bool) {
 	b.closed.Store(true)
 	b.e.later(func() {
 		if kept {
@@ -122,13 +134,24 @@ func (b *base) Close(kept bool) {
 	})
 }
 
+// keep puts its tables into the pool. The snapshot that makes it exact may never be stored, so the
+// one before stays. A base may be older than the last checkpoint, and replaces only a base.
 func (b *base) keep() {
-	var tables []changelog.File
-	for _, up := range b.files {
-		if isTable(up.Name) {
-			tables = append(tables, up.File)
-			b.e.home.keep(up.Content, b.e.fs.onDisk(path.Join(b.dir, up.Name)))
+	e := b.e
+	if n := len(e.kept); b.list.label != "" && n > 0 {
+		newest := slices.MaxFunc(e.kept, func(x, y list) int { return strings.Compare(x.label, y.label) })
+		e.kept = []list{newest}
+	} else if n > 0 {
+		e.kept = slices.DeleteFunc(e.kept, func(l list) bool { return l.label == "" })
+	}
+	e.kept = append(e.kept, b.list)
+	left := e.home.pool.keepOnly(e.kept...)
+	for _, c := range b.list.tables {
+		if !left[tableName(c)] && e.fs.table(c.Name).onHost() {
+			e.home.pool.add(c, e.fs.onDisk(c.Name))
 		}
 	}
-	b.e.home.keepOnly(tables)
+	if b.list.label != "" {
+		e.home.pool.write(b.list)
+	}
 }

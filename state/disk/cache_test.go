@@ -74,7 +74,8 @@ func TestWhatIsRead(t *testing.T) {
 		l.m.Get(3)
 		l.m.Get(1 << 30)
 	}
-	reads("Fetch", 3, func() { r.FetchIDs([]uint64{7, 1 << 30, 3, 7}) })
+	r.FetchIDs([]uint64{1 << 30}) // a read, unless the filter knows it
+	reads("Fetch", 2, func() { r.FetchIDs([]uint64{7, 1 << 30, 3, 7}) })
 	for key := range 10_000 {
 		if l.m.Get(100 + key); key%100 == 0 {
 			reads("hot keys among cold ones", 0, use)
@@ -92,6 +93,10 @@ type spanning struct {
 }
 
 func (s spanning) Scan(from, to []byte, yield func(key, value []byte) bool) {
+	if from[1] != 'i' { // of the filter
+		s.Engine.Scan(from, to, yield)
+		return
+	}
 	number := func(row []byte) uint64 { return binary.BigEndian.Uint64(row[len(row)-8:]) }
 	end := number(to)
 	s.Engine.Scan(from, to, func(key, value []byte) bool {
@@ -109,8 +114,8 @@ func TestQueuePassesItsTombstonesOnce(t *testing.T) {
 	const entries = 5000
 	d, passed := withCache(32<<10), uint64(0)
 	open := (*keyed.Disk)(d).Settings().Open
-	(*keyed.Disk)(d).Settings().Open = func(dir string, base []changelog.File, from changelog.Source) (keyed.Engine, error) {
-		e, err := open(dir, base, from)
+	(*keyed.Disk)(d).Settings().Open = func(dir, label string, base []changelog.File, from changelog.Source) (keyed.Engine, error) {
+		e, err := open(dir, label, base, from)
 		return spanning{e, &passed}, err
 	}
 	l := newJob(t, d).ledger()

@@ -11,7 +11,8 @@
 // # Goroutines
 //
 // Pebble flushes and compacts on goroutines of its own, and one more makes the checkpoint of a
-// base. Up to three read the keys of a frame. The task awaits them all.
+// base. Up to three read the keys of a frame, and three download the tables that the host lacks. The
+// task awaits them all.
 package disk
 
 import (
@@ -28,9 +29,10 @@ func New(memory int64) *state.Disk {
 	*(*keyed.Disk)(d).Settings() = keyed.Settings{
 		Memory: memory,
 		Cache:  memory / 4,
-		Open: func(dir string, base []changelog.File, from changelog.Source) (keyed.Engine, error) {
-			return open(dir, memory/4, base, from)
+		Open: func(dir, label string, base []changelog.File, from changelog.Source) (keyed.Engine, error) {
+			return open(dir, memory/4, label, base, from)
 		},
+		Kept: labels,
 	}
 	return d
 }

@@ -27,30 +27,47 @@ type engine struct {
 
 	bases      int           // how many it has begun
 	exact      chan struct{} // if not nil, writes wait until it is closed
+	kept       []list        // what the pool has of it, the newest last; for background work
 	background sync.WaitGroup
+	downloads  sync.WaitGroup
 	lastJob    chan struct{} // closed when all background work is done
 }
 
-func open(dir string, memory int64, base []changelog.File, from changelog.Source) (keyed.Engine, error) {
+func open(dir string, memory int64, label string, base []changelog.File, from changelog.Source) (keyed.Engine, error) {
 	h, err := claim(dir)
 	if err != nil {
 		return nil, local(dir, err)
 	}
 	e := &engine{home: h, fs: newFiles(h)}
-	if err := e.load(base, from); err != nil {
-		h.leave()
+	e.later(h.removeDead)
+	missing, err := e.load(label, base, changelog.Source{Fetch: from.Fetch})
+	if err == nil {
+		err = e.start(memory, missing, from)
+	}
+	if err != nil {
+		e.Close()
 		return nil, err
 	}
-	o := options(e.fs, memory)
-	o.ErrorIfNotExists, e.memtable = len(base) > 0, o.MemTableSize
-	if e.db, err = pebble.Open(liveDir, o); err != nil {
-		h.leave()
-		if e.Err() == nil && len(base) > 0 { // all files are as they were stored
-			return nil, fmt.Errorf("%w: a base of state on disk does not open: %w", changelog.ErrDamaged, err)
-		}
-		return nil, e.fs.check(err)
-	}
 	return e, nil
+}
+
+func (e *engine) start(memory int64, missing []*table, from changelog.Source) (err error) {
+	loaded := e.kept != nil
+	if loaded && e.kept[0].label == "" { // a checkpoint may yet turn out to be of another history
+		e.later(func() { e.home.pool.keepOnly(e.kept...) })
+	}
+	if e.downloadAll(missing, from.Ahead+1); !from.Lasting {
+		e.downloads.Wait()
+	}
+	if err := e.Err(); err != nil {
+		return err
+	}
+	o := options(e.fs, memory)
+	o.ErrorIfNotExists, e.memtable = loaded, o.MemTableSize
+	if e.db, err = pebble.Open(liveDir, o); err != nil && e.Err() == nil && loaded { // it reads only files that were checked
+		return fmt.Errorf("%w: a base of state on disk does not open: %w", changelog.ErrDamaged, err)
+	}
+	return e.fs.check(err)
 }
 
 func (e *engine) Dir() string { return e.home.own }
@@ -155,7 +172,7 @@ func (e *engine) apply(b *pebble.Batch) {
 }
 
 // mostSublevels is how many overlapping tables of level 0 a read may have to ask.
-const mostSublevels = 12
+const mostSublevels = 2 * compactedSublevels
 
 // throttle waits while flushes or compactions are behind, unless they have failed. It waits only for
 // work that is under way: tables that each overlap the next make many sublevels, and no compaction.
@@ -188,6 +205,9 @@ func (e *engine) Close() {
 	e.closeIterators()
 	e.fs.close()
 	e.background.Wait()
-	_ = e.db.Close() // nothing of it is used again
+	e.downloads.Wait()
+	if e.db != nil {
+		_ = e.db.Close() // nothing of it is used again
+	}
 	e.home.leave()
 }

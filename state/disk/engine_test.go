@@ -17,7 +17,7 @@ import (
 // Keys that nearly ascend make tables that each overlap the next. Pebble sees no reason to compact
 // those, and a write waited for that for ever.
 func TestStairsOfTablesStopNoWrite(t *testing.T) {
-	e := must.Get(open(t.TempDir(), 4<<20, nil, changelog.Source{})).(*engine)
+	e := must.Get(open(t.TempDir(), 4<<20, "", nil, changelog.Source{})).(*engine)
 	defer e.Close()
 	for step := range uint64(mostSublevels + 2) {
 		e.Set(binary.BigEndian.AppendUint64(nil, 10*step), nil)

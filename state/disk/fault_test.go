@@ -117,7 +117,14 @@ func TestLocalFilesAreCheckedAndUsed(t *testing.T) {
 		if n := j.recovers(); n != 0 {
 			t.Errorf("%d tables were downloaded, though all are there", n)
 		}
-		if harm(j.glob("base/*")[0]); j.recovers() != 1 {
+		harm(j.largest("base/*.sst"))
+		if name == "changed" { // it shows when the block is read
+			l := j.ledger()
+			must.Do(t, l.restore())
+			wantLocal(t, try(func() { l.check(based) }))
+			l.log.Close()
+		}
+		if j.recovers() != 1 {
 			t.Errorf("a table that is %s was not downloaded", name)
 		}
 	}
@@ -127,7 +134,10 @@ func TestDamageUnderARunningTask(t *testing.T) {
 	j, noticed := newJob(t, withCache(32<<10)).withBase(), 0
 	for i := range int64(40) {
 		l := j.ledger()
-		must.Do(t, l.restore())
+		if err := l.restore(); err != nil { // the damage before was not met
+			wantLocal(t, err)
+			must.Do(t, l.restore())
+		}
 		switch table := j.largest("work-*/*.sst"); {
 		case i == 0:
 			must.Do(t, os.Truncate(table, 9000))
@@ -142,6 +152,7 @@ func TestDamageUnderARunningTask(t *testing.T) {
 		}
 		l.log.Close()
 	}
+	must.Do(t, os.RemoveAll(filepath.Join(j.dir, "base", "trusted"))) // the last damage may not have been met
 	if j.recovers(); noticed < 10 {
 		t.Errorf("only %d damages were met", noticed)
 	}
@@ -152,7 +163,7 @@ func TestDamagedTableIsNotStored(t *testing.T) {
 	l.fill(based)
 	l.freeze(true)
 	<-l.woken
-	damage(t, l.glob("work-*/base*.sst")[0], 5000)
+	damage(t, l.glob("work-*/*.sst")[0], 5000)
 	var err error
 	for err == nil && l.frozen {
 		_, err = l.work(100)
@@ -193,7 +204,7 @@ func TestNamesStayInTheDirectory(t *testing.T) {
 	for _, name := range []string{"", "../1.sst", "a/1.sst", `a\1.sst`, "..", "lock"} {
 		f := changelog.InMemory(rest).File
 		f.Name = name
-		if _, err := (*keyed.Disk)(j.disk).Settings().Open(j.dir, []changelog.File{f}, j.source()); !errors.Is(err, changelog.ErrDamaged) || j.tables.Load() > 0 {
+		if _, err := (*keyed.Disk)(j.disk).Settings().Open(j.dir, "", []changelog.File{f}, j.source()); !errors.Is(err, changelog.ErrDamaged) || j.tables.Load() > 0 {
 			t.Errorf("file %q: %v", name, err)
 		}
 	}

@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path"
-	"path/filepath"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -26,9 +24,8 @@ type files struct {
 	vfs.FS
 	home *home
 
-	// The changelog.Content of each table, by its path. It is taken from the bytes on their way to
-	// the disk, so that a table which is damaged there never becomes part of a base.
-	contents sync.Map
+	tables sync.Map // by the last part of their names
+	naming sync.Mutex
 
 	err            atomic.Pointer[error]
 	failed, closed chan struct{}
@@ -46,9 +43,17 @@ func local(dir string, err error) error {
 	return fmt.Errorf("%w: %w: see that %s can be written, and that its disk is sound and has room", changelog.ErrLocal, err, cmp.Or(dir, os.TempDir()))
 }
 
-// fail ends the use of the engine, unless err is nil.
+// fail ends the use of the engine by a fault of the disk, unless err is nil.
 func (f *files) fail(err error) {
-	if err != nil && f.err.CompareAndSwap(nil, new(local(f.home.dir, err))) {
+	if err != nil && f.fault() == nil {
+		f.home.pool.distrust()
+		f.end(local(f.home.dir, err))
+	}
+}
+
+// end ends it for any reason.
+func (f *files) end(err error) {
+	if err != nil && f.err.CompareAndSwap(nil, new(err)) {
 		close(f.failed)
 	}
 }
@@ -70,15 +75,8 @@ func (f *files) fault() error {
 }
 
 func (f *files) close() {
-	f.fail(os.ErrClosed)
+	f.end(local(f.home.dir, os.ErrClosed))
 	close(f.closed)
-}
-
-func isTable(name string) bool { return strings.HasSuffix(name, ".sst") }
-
-// onDisk returns where a table is.
-func (f *files) onDisk(name string) string {
-	return filepath.Join(f.home.own, path.Dir(name)+"-"+path.Base(name))
 }
 
 // put makes a file in memory.
@@ -105,16 +103,21 @@ func (f *files) Create(name string, category vfs.DiskWriteCategory) (vfs.File, e
 	if err := f.put(name, nil); err != nil {
 		return nil, err
 	}
+	t := &table{names: 1}
+	f.tables.Store(path.Base(name), t)
 	file, err := vfs.Default.Create(f.onDisk(name), category)
 	if err != nil {
 		return nil, f.check(err)
 	}
-	return &newTable{File: file, fs: f, name: name, sum: xxhash.New(), out: bufio.NewWriterSize(file, 128<<10)}, nil
+	return &newTable{File: file, fs: f, of: t, name: name, sum: xxhash.New(), out: bufio.NewWriterSize(file, 128<<10)}, nil
 }
 
 func (f *files) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
 	if !isTable(name) {
 		return f.FS.Open(name, opts...)
+	}
+	if err := f.table(name).await(); err != nil {
+		return nil, err
 	}
 	file, err := vfs.Default.Open(f.onDisk(name), opts...)
 	return file, f.check(err)
@@ -128,20 +131,19 @@ func (f *files) Stat(name string) (vfs.FileInfo, error) {
 }
 
 func (f *files) Link(from, to string) error {
-	if isTable(from) {
-		f.fail(os.Link(f.onDisk(from), f.onDisk(to))) // if pebble knew, it would copy the table
-		content, _ := f.contents.Load(from)
-		f.contents.Store(to, content)
+	err := f.FS.Link(from, to)
+	if err == nil && isTable(from) {
+		f.hold(f.table(from))
 	}
-	return f.FS.Link(from, to)
+	return err
 }
 
 func (f *files) Remove(name string) error {
-	if isTable(name) {
-		f.contents.Delete(name)
-		_ = os.Remove(f.onDisk(name)) // else it goes with its directory
+	err := f.FS.Remove(name)
+	if err == nil && isTable(name) {
+		f.release(name)
 	}
-	return f.FS.Remove(name)
+	return err
 }
 
 func (f *files) RemoveAll(dir string) error {
@@ -156,6 +158,7 @@ func (f *files) RemoveAll(dir string) error {
 type newTable struct {
 	vfs.File
 	fs   *files
+	of   *table
 	name string
 	size int64
 	out  *bufio.Writer // pebble alone would call the system for each block
@@ -173,7 +176,7 @@ func (t *newTable) Write(p []byte) (int, error) {
 }
 
 func (t *newTable) Close() error {
-	t.fs.contents.Store(t.name, changelog.Content{Name: path.Base(t.name), Size: t.size, Sum: t.sum.Sum64()})
+	t.of.content = changelog.Content{Name: path.Base(t.name), Size: t.size, Sum: t.sum.Sum64()}
 	return t.fs.check(cmp.Or(t.out.Flush(), t.File.Close()))
 }
 

@@ -9,20 +9,19 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/base/filelock"
-	"github.com/askback/askback/internal/keyed/changelog"
 )
 
 // A home is an engine's part of its task's directory:
 //
 //	lock         held while an engine makes its directory, or looks for dead ones
 //	work-*/      the files of one engine, with a lock that it holds
-//	base/        hard links to the tables of the last base, named after their checksums
-//
-// All engines of the task share base/. They trust nothing in it, so they need no lock for it.
+//	base/        the pool
 type home struct {
 	dir  string // the task's; empty if own is a temporary one
 	own  string
 	lock *filelock.Lock
+	pool pool
+	dead []string // the directories of engines that are gone
 }
 
 const (
@@ -34,9 +33,9 @@ const (
 
 var errHeld = errors.New("another process holds the lock of the directory")
 
-// claim makes a home, and removes those whose engines are gone.
+// claim makes a home, and finds those whose engines are gone.
 func claim(dir string) (h *home, err error) {
-	if h = (&home{dir: dir}); dir == "" {
+	if h = (&home{dir: dir, pool: poolOf(dir)}); dir == "" {
 		for _, work := range abandoned(os.TempDir(), tempPrefix, settled) {
 			_ = os.RemoveAll(work)
 		}
@@ -49,13 +48,20 @@ func claim(dir string) (h *home, err error) {
 	if err != nil {
 		return nil, err
 	}
-	dead := abandoned(dir, workPrefix, func(string) bool { return true })
-	err = h.make(dir, workPrefix)
-	_ = guard.Close()
-	for _, work := range dead { // also after an error: they may be what fills the disk
-		_ = os.RemoveAll(work)
+	h.dead = abandoned(dir, workPrefix, func(string) bool { return true })
+	if err = h.pool.mend(); err == nil {
+		err = h.make(dir, workPrefix)
+	}
+	if _ = guard.Close(); err != nil {
+		h.removeDead() // they may be what fills the disk
 	}
 	return h, err
+}
+
+func (h *home) removeDead() {
+	for _, work := range h.dead {
+		_ = os.RemoveAll(work)
+	}
 }
 
 func (h *home) make(in, prefix string) (err error) {
@@ -104,44 +110,4 @@ func (h *home) leave() {
 	if entries, _ := os.ReadDir(h.own); len(entries) <= quickFiles || h.dir == "" || !filelock.Supported {
 		_ = os.RemoveAll(h.own)
 	}
-}
-
-func (h *home) kept(c changelog.Content) string {
-	return filepath.Join(h.dir, keptDir, fmt.Sprintf("%016x-%d.sst", c.Sum, c.Size))
-}
-
-// keep adds a table to base/. If that fails, it is downloaded when it is needed.
-func (h *home) keep(c changelog.Content, path string) {
-	if h.dir != "" {
-		_ = os.Link(path, h.kept(c))
-	}
-}
-
-// keepOnly removes the tables of all other bases.
-func (h *home) keepOnly(base []changelog.File) {
-	if h.dir == "" {
-		return
-	}
-	needed := make(map[string]bool, len(base))
-	for _, f := range base {
-		needed[h.kept(f.Content)] = true
-	}
-	entries, _ := os.ReadDir(filepath.Join(h.dir, keptDir))
-	for _, e := range entries {
-		if path := filepath.Join(h.dir, keptDir, e.Name()); !needed[path] {
-			_ = os.Remove(path)
-		}
-	}
-}
-
-// reuse links a table of base/ to a path, and reports whether it is there and whole.
-func (h *home) reuse(c changelog.Content, path string) bool {
-	if h.dir == "" || os.Link(h.kept(c), path) != nil {
-		return false
-	}
-	if verify(path, c) == nil {
-		return true
-	}
-	_, _ = os.Remove(path), os.Remove(h.kept(c))
-	return false
 }

@@ -20,66 +20,95 @@ func errName(name string) error {
 	return fmt.Errorf("%w: a base of state on disk has a file called %.100q", changelog.ErrDamaged, name)
 }
 
-// load puts the files of a base where pebble will find them.
-func (e *engine) load(base []changelog.File, from changelog.Source) error {
-	seen := make(map[string]bool)
+// load puts the files of a local checkpoint, or else of a base, where pebble will find them. It
+// returns the tables that have yet to be downloaded.
+func (e *engine) load(label string, base []changelog.File, from changelog.Source) (missing []*table, err error) {
+	if label == "" && len(base) == 0 { // the pool stays: this may be a Prepare that writes much, before the restore
+		return nil, nil
+	}
+	var l list
+	if label == "" {
+		l, err = listOf(base, from)
+	} else {
+		l, err = e.home.pool.read(label)
+	}
+	if err = cmp.Or(err, e.fs.MkdirAll(liveDir, 0o700)); err != nil {
+		return nil, err
+	}
+	inLog := make(map[changelog.Content]changelog.File, len(base))
 	for _, f := range base {
-		if seen[f.Name] || f.Name != "" && !(plainName.MatchString(f.Name) && isTable(f.Name)) {
-			return errName(f.Name)
+		inLog[f.Content] = f
+	}
+	for _, c := range l.tables {
+		if !plainName.MatchString(c.Name) || !isTable(c.Name) || e.fs.table(c.Name) != nil {
+			return nil, errName(c.Name)
 		}
-		seen[f.Name] = true
-	}
-	if len(base) == 0 { // base/ stays: this may be a Prepare that writes much, before the restore
-		return nil
-	}
-	if err := e.fs.MkdirAll(liveDir, 0o700); err != nil {
-		return err
-	}
-	e.home.keepOnly(base)
-
-	var taken atomic.Int64
-	var first atomic.Pointer[error]
-	work := func() {
-		for i := taken.Add(1); i <= int64(len(base)) && first.Load() == nil; i = taken.Add(1) {
-			if err := e.loadFile(base[i-1], changelog.Source{Fetch: from.Fetch}); err != nil {
-				first.CompareAndSwap(nil, &err)
+		t := &table{content: c, names: 1}
+		if !e.home.pool.take(c, e.fs.onDisk(c.Name)) {
+			f, ok := inLog[c]
+			if !ok {
+				return nil, errList
 			}
+			t.download, missing = sync.OnceValue(func() error { return e.download(t, f, from) }), append(missing, t)
+		}
+		e.fs.tables.Store(c.Name, t)
+		if err := e.fs.put(path.Join(liveDir, c.Name), nil); err != nil {
+			return nil, err
 		}
 	}
-	var others sync.WaitGroup
-	for range from.Ahead {
-		others.Go(work)
-	}
-	work()
-	if others.Wait(); first.Load() != nil {
-		return *first.Load()
-	}
-	return nil
+	e.kept = []list{l}
+	return missing, e.unpack(l.rest)
 }
 
-func (e *engine) loadFile(f changelog.File, from changelog.Source) error {
-	if f.Name == "" {
-		return from.Each([]changelog.File{f}, e.unpack)
-	}
-	name := path.Join(liveDir, f.Name)
-	if to := e.fs.onDisk(name); !e.home.reuse(f.Content, to) {
-		if err := e.download(f, from, to); err != nil {
-			return err
+// listOf returns the list of a base.
+func listOf(base []changelog.File, from changelog.Source) (l list, err error) {
+	var others []changelog.File
+	for _, f := range base {
+		if f.Name != "" {
+			l.tables = append(l.tables, f.Content)
+		} else if others = append(others, f); len(others) > 1 {
+			return l, errName("")
 		}
-		e.home.keep(f.Content, to)
 	}
-	e.fs.contents.Store(name, f.Content)
-	return e.fs.put(name, nil)
+	err = from.Each(others, func(data []byte) error {
+		l.rest = append(l.rest, data...)
+		return nil
+	})
+	return l, err
 }
 
-func (e *engine) download(f changelog.File, from changelog.Source, to string) error {
+// downloadAll gets some tables in the background. A read that needs one does not wait for its turn.
+func (e *engine) downloadAll(missing []*table, at int) {
+	var taken atomic.Int64
+	for range min(at, len(missing)) {
+		e.downloads.Go(func() {
+			for i := taken.Add(1); i <= int64(len(missing)) && e.Err() == nil; i = taken.Add(1) {
+				_ = missing[i-1].download() // the engine has the error
+			}
+		})
+	}
+}
+
+func (e *engine) download(t *table, f changelog.File, from changelog.Source) error {
+	if err := e.Err(); err != nil || !e.fs.hold(t) {
+		return cmp.Or(err, os.ErrNotExist)
+	}
+	to := e.fs.onDisk(f.Name)
 	file, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return e.fs.check(err)
+	if err == nil {
+		err = from.Copy(f, localWriter{file, e.fs})
+		e.fs.fail(file.Close())
+	} else {
+		e.fs.fail(err)
 	}
-	err = from.Copy(f, localWriter{file, e.fs})
-	e.fs.fail(file.Close())
-	return cmp.Or(e.Err(), err)
+	if err = cmp.Or(e.Err(), err); err == nil {
+		e.home.pool.add(f.Content, to)
+	}
+	t.local.Store(err == nil)
+	if e.fs.release(f.Name) { // else the log may have dropped it too
+		e.fs.end(err)
+	}
+	return err
 }
 
 // A localWriter tells faults of the disk from those of the source.
@@ -89,6 +118,9 @@ type localWriter struct {
 }
 
 func (w localWriter) Write(p []byte) (int, error) {
+	if err := w.fs.fault(); err != nil {
+		return 0, err
+	}
 	n, err := w.file.Write(p)
 	return n, w.fs.check(err)
 }

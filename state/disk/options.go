@@ -16,26 +16,30 @@ const format = pebble.FormatTableFormatV6
 // tableSize is the target; pebble makes tables of up to twice that.
 const tableSize = 8 << 20
 
+// compactedSublevels is how many overlapping tables level 0 gathers for a compaction. Each costs a read
+// a look at its filter. With fewer, each compaction rewrites the next level for few new rows.
+const compactedSublevels = 16
+
 func options(fs *files, memory int64) *pebble.Options {
 	o := &pebble.Options{
 		FS:                 fs,
 		FormatMajorVersion: format,
 		DisableWAL:         true,   // the changelog is that
 		CacheSize:          memory, // memtables count against it
-		MemTableSize:       uint64(min(max(memory/6, 256<<10), 256<<20)),
+		MemTableSize:       uint64(min(max(memory/4, 256<<10), 256<<20)),
 
 		// A write that pebble stalls never returns if the disk has failed. See engine.throttle.
 		MemTableStopWritesThreshold: math.MaxInt32,
 		L0StopWritesThreshold:       math.MaxInt32,
 
-		L0CompactionThreshold:      6,
-		L0CompactionFileThreshold:  64,
+		L0CompactionThreshold:      2 * compactedSublevels,
+		L0CompactionFileThreshold:  256,
 		LBaseMaxBytes:              256 << 20,
 		CompactionConcurrencyRange: func() (int, int) { return 1, 2 },
 		MaxManifestFileSize:        256 << 10, // it is in memory, and in each base
 		MaxOpenFiles:               4096,
 
-		DisableConsistencyCheck: true, // load has checked each file
+		DisableConsistencyCheck: true, // load has checked each size, or the table is still to come
 
 		Logger: logger{fs},
 		EventListener: &pebble.EventListener{

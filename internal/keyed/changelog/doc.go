@@ -9,6 +9,7 @@
 //   - A run is a file of consecutive pieces. The tail is the newest pieces, too few for a file.
 //   - A base is a copy of the state, in files. It is written while the task works and snapshots go
 //     on, so it is of no single moment. The pieces from its beginning on make it exact.
+//   - A checkpoint is such a copy that stays on its host. A restore there begins at the newest one.
 //   - A Manifest lists a base, the runs and the tail. It is the keyed part of a snapshot.
 //
 // How a new base replaces the old one:
@@ -20,7 +21,7 @@
 // A standby applies only the pieces. It reads a base when it begins, and when the pieces that it
 // lacks are gone.
 //
-// The files are kept beside the task log, by package checkpoint. ADR 0068 has the reasons.
+// The files are kept beside the task log, by package checkpoint. ADR 0068 and 0086 have the reasons.
 //
 // # Goroutines and bounds
 //

@@ -46,6 +46,7 @@ type Log struct {
 	cut       cut
 	snapshot  *snapshot
 	rebase    *rebase
+	keeping   *keeping
 }
 
 // A cut is how much of the manifest the last snapshot had.
@@ -150,6 +151,9 @@ func (l *Log) Freeze(full bool) bool {
 	}
 	// Only a snapshot that is frozen after the end of a base has all changes that the base has.
 	s := &snapshot{rebased: l.rebase != nil && l.rebase.stored(&l.out)}
+	if k := l.keeping; k != nil {
+		k.covered = k.complete
+	}
 	if base := l.backend.Freeze(anew); base != nil {
 		l.beginBase(base, l.now.from)
 		s.rebased = true
@@ -158,7 +162,7 @@ func (l *Log) Freeze(full bool) bool {
 	return s.full
 }
 
-// Work goes on with the snapshot by about so many entries, or else with a base. It reports whether
+// Work goes on with the snapshot by about so many entries, or else with a base or a checkpoint. It reports whether
 // there was something to do; if not, there is nothing before the next Freeze or Stored, or before
 // the backend wakes the task. With resting, it does only what a snapshot waits for.
 func (l *Log) Work(budget int, resting bool) (worked bool, err error) {
@@ -168,6 +172,9 @@ func (l *Log) Work(budget int, resting bool) (worked bool, err error) {
 		worked, err = true, l.encode(budget)
 	case l.rebase != nil && (!resting || s != nil && s.rebased):
 		worked, err = l.stepBase(budget)
+	}
+	if !worked && err == nil && !resting {
+		worked, err = l.stepCheckpoint(budget)
 	}
 	if s != nil && s.encoded && s.keyed == nil && err == nil && (!s.rebased || l.rebase.stored(&l.out)) {
 		l.finish(s)
@@ -215,7 +222,7 @@ func (l *Log) noteCut() { l.cut = cut{l.now.head, len(l.now.runs), len(l.now.tai
 
 // finish encodes the manifest of a snapshot, and asks the backend for the next base.
 func (l *Log) finish(s *snapshot) {
-	if s.rebased {
+	if l.keepCheckpoint(&s.manifest); s.rebased {
 		l.switchBase(&s.manifest)
 	}
 	s.keyed, s.rebased = s.manifest.encode(s.full), false
@@ -225,6 +232,7 @@ func (l *Log) finish(s *snapshot) {
 			l.beginBase(base, from)
 		}
 	}
+	l.beginCheckpoint()
 }
 
 // Ready reports whether the snapshot is encoded, and all its files are stored.
@@ -251,8 +259,11 @@ func (l *Log) Reset() {
 	if l.rebase != nil {
 		l.rebase.base.Close(false)
 	}
+	if l.keeping != nil {
+		l.keeping.Close(false)
+	}
 	l.out.clear()
-	l.now, l.recording, l.snapshot, l.rebase = Manifest{head: l.now.head}, false, nil, nil
+	l.now, l.recording, l.snapshot, l.rebase, l.keeping = Manifest{head: l.now.head}, false, nil, nil, nil
 }
 
 // Close closes the log and its backend.

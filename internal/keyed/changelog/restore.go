@@ -12,11 +12,11 @@ var errBroken = fmt.Errorf("%w: a piece of the changelog does not follow the one
 
 // Restore brings the backend to a manifest. It may be repeated with later ones, also after an
 // error, as long as the state is not used. It then applies only the pieces that are new, if the
-// manifest has all of them. It reports whether it has read the base.
+// manifest has all of them. It reports whether it has read the base, or a local checkpoint.
 func (l *Log) Restore(m *Manifest, from Source) (loaded bool, err error) {
 	l.recording = false
 	if err = errBroken; l.follows(m) {
-		err = l.apply(m, from)
+		err = l.apply(m, from, mark{})
 	}
 	if loaded = errors.Is(err, errBroken); loaded {
 		err = l.load(m, from)
@@ -49,10 +49,13 @@ func (l *Log) follows(m *Manifest) bool {
 }
 
 func (l *Log) load(m *Manifest, from Source) error {
+	if l.loadKept(m, from) {
+		return nil
+	}
 	l.now.head = m.from
 	err := l.backend.Load(m.base, from)
 	if err == nil {
-		err = l.apply(m, from)
+		err = l.apply(m, from, mark{})
 	}
 	if err != nil {
 		l.now.head = mark{} // the base may have changes that another manifest has not
@@ -60,10 +63,11 @@ func (l *Log) load(m *Manifest, from Source) error {
 	return err
 }
 
-func (l *Log) apply(m *Manifest, from Source) error {
-	err := from.Each(m.runsAfter(l.now.head.number), l.applyAll)
+// apply applies the pieces of a manifest that are new. If one has the number of a mark, it must be that.
+func (l *Log) apply(m *Manifest, from Source, through mark) error {
+	err := from.Each(m.runsAfter(l.now.head.number), func(pieces []byte) error { return l.applyAll(pieces, through) })
 	if err == nil {
-		err = l.applyAll(m.tail)
+		err = l.applyAll(m.tail, through)
 	}
 	switch {
 	case err != nil:
@@ -78,14 +82,14 @@ func (l *Log) apply(m *Manifest, from Source) error {
 }
 
 // applyAll applies those of some pieces that are new.
-func (l *Log) applyAll(pieces []byte) error {
+func (l *Log) applyAll(pieces []byte, through mark) error {
 	head := &l.now.head
 	for r := (stored.Reader{B: pieces}); len(r.B) > 0; {
 		is, after, piece := readMark(&r), r.Uvarint(), r.Text()
 		switch {
 		case !r.Bad && is.number <= head.number:
 			continue
-		case r.Bad || is.number != head.number+1 || after != head.writer:
+		case r.Bad || is.number != head.number+1 || after != head.writer || is.number == through.number && is != through:
 			return errBroken
 		}
 		if err := l.backend.Apply(piece); err != nil {

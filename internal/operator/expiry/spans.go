@@ -1,5 +1,5 @@
 // Package expiry tells which keys have expired. Spans serve ExpireAfter and Deduplicate, whose values
-// are taken in the order of their times. Lifetimes serve the state of a Process, where each call
+// are taken in the order of their times; on disk Periods relieve those of Deduplicate. Lifetimes serve the state of a Process, where each call
 // has a Time of its own. Former is the expiry of both under the rules of formats 1 and 2.
 package expiry
 

@@ -23,15 +23,19 @@ func Deduplicate(x operator.Host, in Input, d time.Duration, next func(operator.
 // at least d apart, so each slot of that length holds one at most, and a value has its duplicates in three slots.
 type deduplicating struct {
 	Order
-	passed expiry.Spans // by the key and the number of the slot
+	passed expiry.Spans    // by the key and the number of the slot
+	bulk   *expiry.Periods // on disk these have most of them
 	key    *operator.Keyer
 	next   func(operator.Ref)
 	buf    []byte
 	last   int64 // the time of the value that was decided last
 }
 
-func (f *deduplicating) prepare(ctx bolt.Context) error {
+func (f *deduplicating) prepare(ctx bolt.Context) (err error) {
 	if err := f.passed.Open(f.x, ctx); err != nil {
+		return err
+	}
+	if f.bulk, err = expiry.OpenPeriods(f.x, ctx, f.passed.After); err != nil {
 		return err
 	}
 	f.passed.Due.Setting = f.passed.After
@@ -49,6 +53,9 @@ func (f *deduplicating) table() operator.Table {
 		return f.buf, other, taken
 	}
 	t.Type, t.Notes, t.Identity, t.Find = nil, 1, 1, nil
+	if f.bulk != nil {
+		t.Bulk = f.bulk
+	}
 	t.Near = func(key []byte, yield func([]byte)) {
 		f.buf = binary.BigEndian.AppendUint64(append(f.buf[:0], key...), 0)
 		for i := range int64(3) {
@@ -60,7 +67,9 @@ func (f *deduplicating) table() operator.Table {
 		return r.Key()[:len(r.Text)-8], nil
 	}
 	t.Import = func(key []byte, _ operator.Ref, at []int64) {
-		if text, other, taken := slot(key, at[0]); !taken || other.Last < at[0] { // as in find
+		switch text, other, taken := slot(key, at[0]); {
+		case !taken && f.bulk.Add(key, at[0]):
+		case !taken || other.Last < at[0]: // as in find
 			*span = expiry.Span{First: at[0], Last: at[0]}
 			put(text, operator.RefTo(span), nil)
 		}
@@ -69,13 +78,17 @@ func (f *deduplicating) table() operator.Table {
 		if text, other, taken := slot(key, at[0]); taken && other.Last == at[0] {
 			remove(text, nil)
 		}
+		f.bulk.Remove(key, at[0])
 	}
 	return t.After(f.find)
 }
 
 // find loads the queue of a restored task. If the program has another d now, it moves the values to their slots.
 func (f *deduplicating) find() {
-	if !f.Restored() || f.passed.Due.Load() {
+	if !f.Restored() {
+		return
+	}
+	if f.bulk.Load(); f.passed.Due.Load() {
 		return
 	}
 	spans := f.passed.Keys
@@ -118,7 +131,13 @@ func (f *deduplicating) decide(at int64, v operator.Ref) {
 			return
 		}
 	}
-	f.passed.Begin(f.slot(at), expiry.Span{First: at, Last: at})
+	key := f.buf[:len(f.buf)-8]
+	if !f.bulk.Times(key, at-d+1, at+d-1, func(int64) bool { return false }) {
+		return
+	}
+	if !f.bulk.Add(key, at) {
+		f.passed.Begin(f.slot(at), expiry.Span{First: at, Last: at})
+	}
 	f.next(v)
 }
 
@@ -126,7 +145,11 @@ func (f *deduplicating) advance(now int64) {
 	f.find()
 	f.Rise(now)
 	f.Release(f.decide)
-	for more := now != timeline.End; more; {
+	if now == timeline.End {
+		return
+	}
+	f.bulk.Advance(now)
+	for more := true; more; {
 		_, more = f.passed.Ended(now)
 	}
 }

@@ -15,8 +15,8 @@ func TestPipelinesOnDisk(t *testing.T) {
 	s := (*keyed.Disk)(d).Settings()
 	open := s.Open
 	s.Cache, s.Strict = 1, true
-	s.Open = func(dir string, base []changelog.File, from changelog.Source) (keyed.Engine, error) {
-		e, err := open(dir, base, from)
+	s.Open = func(dir, label string, base []changelog.File, from changelog.Source) (keyed.Engine, error) {
+		e, err := open(dir, label, base, from)
 		return counted{e, &reads}, err
 	}
 	n := runSeeds(t, d)
