@@ -2,6 +2,7 @@ package executor_test
 
 import (
 	"errors"
+	"math"
 	"os"
 	"path/filepath"
 	"sync/atomic"
@@ -11,6 +12,7 @@ import (
 	"github.com/askback/askback/internal/executor"
 	"github.com/askback/askback/internal/keyed"
 	"github.com/askback/askback/internal/keyed/changelog"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/state/disk"
 )
 
@@ -44,5 +46,36 @@ func TestFaultOfTheDiskIsAnOutage(t *testing.T) {
 				t.Errorf("lost %v, failed for %v", h.lost, h.failures)
 			}
 		})
+	}
+}
+
+// Each second incarnation finds local checkpoints. The others find no file, and download while they work.
+func TestStateOnDiskSurvivesKills(t *testing.T) {
+	t.Parallel()
+	const rounds, each = 6, 1000
+	var gate atomic.Int64
+	dir, d := t.TempDir(), disk.New(keyed.LeastMemory)
+	(*keyed.Disk)(d).Settings().Cache = 8 << 10
+	b, node, sink := remembering(math.MaxInt64, &gate, remembers{})
+	node.OnDisk(d)
+	h := open(t, b, memlog.Options{}, func(o *executor.Options) { o.Config.StateDir, o.Config.FileSize = dir, 2048 })
+	middle := h.tasks["middle.0"]
+	for round := range uint64(rounds) {
+		h.until("there is a checkpoint", func() bool {
+			if len(sink.Rows()) < int(gate.Load()) || middle.Info().Recoveries.Count < round {
+				return false
+			}
+			gate.Add(10)
+			return len(must.Get(filepath.Glob(filepath.Join(dir, "base", "*.list")))) > 0
+		})
+		if round%2 == 1 {
+			must.Do(t, os.Rename(filepath.Join(dir, "base"), filepath.Join(t.TempDir(), "base")))
+		}
+		gate.Add(each)
+		h.until("it is killed", middle.Kill)
+	}
+	h.until("all have passed", func() bool { return len(sink.Rows()) >= int(gate.Load()) })
+	if has(t, sink, gate.Load()); len(h.failures) > 0 {
+		t.Errorf("it has failed for %v", h.failures)
 	}
 }
