@@ -115,7 +115,7 @@ func (s *connectorsSuite) command(r *runner) *cobra.Command {
 		Use:   "connectors",
 		Short: "Measure files and Kafka, beside a plain loop, Flink and Kafka Streams",
 		Long: `Connectors sums JSON orders by shop and minute, exactly once, and checks the results against a sequential loop.
-It prints the median of all rounds, their range, and whether that reaches the least ("must") or the aim ("goal").
+It prints the median of all rounds, and their range.
 
   file      from one file to a file, divided by a plain loop with encoding/json on one core; and with LogAhead
   kafka     from a filled topic to a topic, divided by Flink and by Kafka Streams
@@ -127,7 +127,7 @@ It prints the median of all rounds, their range, and whether that reaches the le
 It starts a Kafka on loopback, which needs Java 17 and Maven. The defaults take about 25 minutes, and 6 GB in the
 temporary directory. Nothing else should run meanwhile. Ctrl-C ends it, and the table shows the rounds so far.
 
-The exit status is 1 if a measurement failed. A row that falls short does not change it.`,
+The exit status is 1 if a measurement failed.`,
 		Example: `  askback bench connectors
   askback bench connectors --only file,latency --repeat 5
   askback bench connectors --only kafka --peers none --profiles .`,

@@ -7,8 +7,8 @@
 //     them. A measurement that fails is not tried again, and does not stop the others.
 //   - A trial is one measurement under way. Its script reads as a test does: the first failure
 //     ends it, and the trial then stops the processes that it started and removes its directory.
-//   - A target is a row of the table: a figure, or a ratio of figures of one round, with its must
-//     and its goal. A score is its median over the rounds.
+//   - A target is a row of the table: a figure, or a ratio of figures of one round. A score is its
+//     median over the rounds. Only the JSON has its must and its goal, the project's own aims.
 //
 // To add a row, add a target. To add a load, add a line to the suite's list of measurements.
 //

@@ -85,11 +85,10 @@ keys at a steady rate. Under that load it upgrades the job, gives its keyed step
 Flink does the same changes by a stop with a savepoint and a restart, which needs Java 17 and Maven.
 Each round also rescales a job that has an hour's backlog before a step of 2 ms.
 
-It prints the longest gap in the output during each change, and the time of a lookup: the median of all rounds, their
-range, and whether that reaches the least ("must") or the aim ("goal"). The targets are meant for the default --keys.
-Nothing else should run meanwhile. Ctrl-C ends it, and the table shows the rounds so far.
+It prints the longest gap in the output during each change, and the time of a lookup: the median of all rounds, and
+their range. Nothing else should run meanwhile. Ctrl-C ends it, and the table shows the rounds so far.
 
-The exit status is 1 if a measurement failed or a count was wrong. A row that falls short does not change it.`,
+The exit status is 1 if a measurement failed or a count was wrong.`,
 		Example: `  askback bench life
   askback bench life --keys 100000 --rounds 1 --peers none --json`,
 	}

@@ -87,7 +87,7 @@ func TestMarkdown(t *testing.T) {
 	}
 	for _, want := range []string{
 		"## `askback bench state --series none --json-file state.json`\n\n| series | size |", " |\n|---|---|---|---|---|---|---|\n| memory | 1 M keys |",
-		"| skipped: a\\|b |\n\n", "| 200 | 100 to 300 | ≤ 400 | ≤ 150 | 2 | reached |\n", "commit abc.",
+		"| skipped: a\\|b |\n\n", "| 200 | 100 to 300 | 2 |\n", "commit abc.",
 	} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("%q is not in\n%s", want, &out)

@@ -31,17 +31,16 @@ type scoresSuite struct {
 func (f *scoresSuite) command(r *runner) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "scores",
-		Short: "Measure all that Askback is to reach, row by row",
-		Long: `Scores measures each row of the table of what Askback is to reach: against plain programs, Storm and Flink, under
-kills, with many tasks. It prints the median of all rounds, its spread, and whether it is enough:
-"must" is the least that Askback is to reach, "goal" what it aims at.
+		Short: "Measure throughput, latency and recovery, beside Storm, Flink and Jet",
+		Long: `Scores measures Askback against plain programs, Storm, Flink and Jet, under kills, and with many tasks. It prints the
+median of all rounds, and their range.
 
 In each round the measurements of a group of rows follow each other, and only they are compared, since the speed of a machine
 changes from hour to hour. Nothing else should run meanwhile. Ctrl-C ends it, and the table shows the rounds so far.
 
 With --json-file the results are saved after every round, and --continue measures what they lack: rounds, or other rows.
 
-The exit status is 1 if a measurement failed or the results could not be saved. A row that falls short does not change it.
+The exit status is 1 if a measurement failed or the results could not be saved.
 
 Groups of rows: ` + strings.Join(scoreGroups, ", ") + `.`,
 		Example: `  askback bench scores --json-file scores.json --html scores.html

@@ -19,9 +19,9 @@ var scoresTemplate = template.Must(template.New("page").Parse(scoresHTML))
 
 // A scoresPage is what the table and the page show: the rows that are chosen or have a value.
 type scoresPage struct {
-	Scores        []score
-	Notes, Short  []string
-	Summary, Foot string
+	Scores []score
+	Notes  []string
+	Foot   string
 }
 
 // disturbance is how many cores other programs may have during a measurement.
@@ -29,15 +29,6 @@ const disturbance = 0.1
 
 func (r *Scores) page() (p scoresPage) {
 	p.Scores = slices.DeleteFunc(r.scores(), func(s score) bool { return s.Rounds == 0 && !chosen(r.only, s.Group) })
-	reached := 0
-	for _, s := range p.Scores {
-		if s.Reached {
-			reached++
-		} else if s.Rounds > 0 {
-			p.Short = append(p.Short, fmt.Sprintf("  FALLS SHORT  %s: %s is %s, must be %s", s.Group, s.What, s.amount(digits(s.Value)), s.aim(s.Must)))
-		}
-	}
-	p.Summary = fmt.Sprintf("%d of %d reached, %d short, %d not measured", reached, len(p.Scores), len(p.Short), len(p.Scores)-reached-len(p.Short))
 	if r.Quick {
 		p.Notes = append(p.Notes, "QUICK: short runs, and few. They show that the measurements work, not how fast anything is.")
 	}
@@ -60,7 +51,7 @@ func (r *Scores) writeHTML(w io.Writer) error { return scoresTemplate.Execute(w,
 func (r *Scores) print(to *rig.Page) {
 	p := r.page()
 	printScores(to, p.Scores)
-	for _, line := range slices.Concat([]string{p.Summary}, p.Short, p.Notes, []string{p.Foot}) {
+	for _, line := range append(p.Notes, p.Foot) {
 		to.Line("%s", line)
 	}
 }

@@ -172,7 +172,7 @@ func TestMissing(t *testing.T) {
 	}
 }
 
-// The table shows shortfalls, errors and that it is quick; so does the page.
+// The table shows figures, errors and that it is quick; so does the page.
 func TestTable(t *testing.T) {
 	r := &Scores{only: []string{"strategies", "workers"}, Quick: true, Machine: report.Machine{Cores: 2, CPU: "abacus"}}
 	r.add(1, "hops backtrack", 1)
@@ -184,7 +184,7 @@ func TestTable(t *testing.T) {
 	if err := r.writeHTML(&page); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"QUICK", "during 1 of 3 measurements, most during hops none (1.5 cores)", "FALLS SHORT", "0.500", "≥ 0.95", "not measured: 1 worker: no <nimbus>", "0 of 6 reached, 1 short, 5 not measured", "abacus"} {
+	for _, want := range []string{"QUICK", "during 1 of 3 measurements, most during hops none (1.5 cores)", "0.500 to 0.500", "not measured: 1 worker: no <nimbus>", "abacus"} {
 		if !strings.Contains(text.String(), want) {
 			t.Errorf("%q is not in\n%s", want, text.String())
 		}

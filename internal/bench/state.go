@@ -44,12 +44,10 @@ Series:
   memory-standby, disk-standby   the same with standbys
   flink-heap, flink-rocksdb      the keyed task fails; needs Java 17 and Maven
 
-It prints the figures of each size, and whether they reach the least ("must") or the aim ("goal"). A size is skipped if
-the memory or the disk of TMPDIR has no room for it. Nothing else should run meanwhile; with the defaults, allow two
-hours. Ctrl-C ends it, and the table shows the sizes so far.
+It prints the figures of each size. A size is skipped if the memory or the disk of TMPDIR has no room for it. Nothing
+else should run meanwhile; with the defaults, allow two hours. Ctrl-C ends it, and the table shows the sizes so far.
 
-The exit status is 1 if a measurement failed or a value was wrong. A skipped size, or a row that falls short, does not
-change it.`,
+The exit status is 1 if a measurement failed or a value was wrong. A skipped size does not change it.`,
 		Example: `  askback bench state --series memory,disk --keys 100000,1000000 --json-file state.json
   askback bench state --series flink-heap --keys 100000,1000000 --json-file state.json
   askback bench state --series none --json-file state.json --svg state.svg`,

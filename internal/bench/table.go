@@ -16,35 +16,19 @@ func printScores(p *rig.Page, scores []score) {
 	for i, s := range scores {
 		if i == 0 || s.Group != scores[i-1].Group {
 			p.Table(rows)
-			rows = [][]string{{cmp.Or(s.Group, "measure"), "median", "low to high", "must", "goal", "rounds", "verdict"}}
+			rows = [][]string{{cmp.Or(s.Group, "measure"), "median", "low to high", "rounds"}}
 		}
 		rows = append(rows, append([]string{s.What}, s.Cells()...))
 	}
 	p.Table(rows)
 }
 
-var verdicts = map[string]string{"neither": "FALLS SHORT", "must": "reached", "goal": "reached, the goal too"}
-
 // Cells are the columns of the table after the first.
 func (s score) Cells() []string {
-	must, goal := s.aim(s.Must), s.aim(s.Goal)
-	if s.zero {
-		must = "0"
-	}
 	if s.Rounds == 0 {
-		return []string{"–", "", must, goal, "0", "not measured: " + s.Why}
+		return []string{"–", "", "not measured: " + s.Why}
 	}
-	return []string{s.amount(digits(s.Value)), digits(s.Low) + " to " + digits(s.High), must, goal, fmt.Sprint(s.Rounds), verdicts[s.level()]}
-}
-
-func (s score) aim(v float64) string {
-	switch {
-	case s.Goal == 0:
-		return ""
-	case s.Most:
-		return s.amount(fmt.Sprint("≤ ", v))
-	}
-	return s.amount(fmt.Sprint("≥ ", v))
+	return []string{s.amount(digits(s.Value)), digits(s.Low) + " to " + digits(s.High), fmt.Sprint(s.Rounds)}
 }
 
 func (s score) amount(number string) string { return strings.TrimSpace(number + " " + s.Unit) }

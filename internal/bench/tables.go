@@ -58,7 +58,7 @@ func (s *tablesSuite) command(r *runner) *cobra.Command {
 		Use:   "tables",
 		Short: "Measure queries over changing tables, beside Flink CDC",
 		Long: `Tables joins orders to shops and sums them by region, from PostgreSQL to PostgreSQL, and checks the result against
-PostgreSQL's own query. It prints each figure, and whether that reaches the least ("must") or the aim ("goal").
+PostgreSQL's own query. It prints the median of all rounds, and their range.
 
   kills     commits of the target with a total that never existed, while tasks and the process are killed
   rate      changes a second of a backlog in the slot, divided by Flink CDC
@@ -69,7 +69,7 @@ PostgreSQL's own query. It prints each figure, and whether that reaches the leas
 It starts a PostgreSQL on loopback, which must be installed. Flink needs Java 17 and Maven. The defaults take 5 to
 10 minutes. Nothing else should run meanwhile. Ctrl-C ends it, and the table shows the figures so far.
 
-The exit status is 1 if a measurement failed or a result was wrong. A row that falls short does not change it.`,
+The exit status is 1 if a measurement failed or a result was wrong.`,
 		Example: `  askback bench tables
   askback bench tables --only rate,latency --repeat 5
   askback bench tables --only memory --transaction 500000 --profiles .`,

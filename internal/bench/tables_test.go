@@ -8,7 +8,7 @@ import (
 	tests "github.com/askback/askback/internal/testkit/suite"
 )
 
-// A wrong commit in one round falls short, although the median is 0.
+// A wrong commit in one round shows, although the median is 0.
 func TestTableRows(t *testing.T) {
 	r := Tables{Options: tablesOptions{Rate: 1000}, Errors: map[string]string{"memory": "no room"}, Figures: map[string][]float64{
 		"kills-wrong": {0, 2, 0}, "rate-askback": {60}, "rate-flink": {10}, "latency-p99": {40}, "cost-top": {10}, "cost-top-group": {16},
@@ -17,11 +17,11 @@ func TestTableRows(t *testing.T) {
 	r.print(&page)
 	got := strings.Join(strings.Fields(page.String()), " ")
 	for _, want := range []string{
-		"never existed 0.000 0.000 to 2.00 0 3 FALLS SHORT",
-		"÷ Flink CDC 6.00 6.00 to 6.00 ≥ 2 ≥ 5 1 reached, the goal too",
-		"at 1000 a second, p99 40.0 ms 40.0 to 40.0 ≤ 200 ms ≤ 30 ms 1 reached",
-		"top: in a group 10 times as large 1.600 × 1.600 to 1.600 ≤ 1.5 × ≤ 1.1 × 1 FALLS SHORT",
-		"memory – 0 not measured: no room",
+		"never existed 0.000 0.000 to 2.00 3",
+		"÷ Flink CDC 6.00 6.00 to 6.00 1",
+		"at 1000 a second, p99 40.0 ms 40.0 to 40.0 1",
+		"top: in a group 10 times as large 1.600 × 1.600 to 1.600 1",
+		"memory – not measured: no room",
 	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("%q is not in\n%s", want, &page)

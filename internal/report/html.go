@@ -39,12 +39,12 @@ func (r *Report) WriteHTML(w io.Writer) error {
 		*Report
 		Title, Heading, FaultHeading, Footer string
 		Costs, Faults                        [][]string
-		Claims                               []Claim
+		Comparisons                          []string
 		Notes                                []string
 		Data                                 template.JS
 		Style                                template.CSS
 		Icon                                 template.HTML
-	}{r, r.title(), r.heading(), r.faultHeading(), r.footer(), r.costs(all), r.faults(all), r.Claims(), r.notes(), template.JS(data), template.CSS(look.Style), template.HTML(look.Icon)})
+	}{r, r.title(), r.heading(), r.faultHeading(), r.footer(), r.costs(all), r.faults(all), r.Comparisons(), r.notes(), template.JS(data), template.CSS(look.Style), template.HTML(look.Icon)})
 }
 
 // title returns the title of the page.

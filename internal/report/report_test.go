@@ -102,8 +102,8 @@ func TestTable(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{
-		"12.0 M", "12.3 k", "0.79", "95 %", "backtrack ÷ none, throughput: 0.79, must be ≥ 0.90: FALLS SHORT",
-		"back at its rate: 16.7, must be ≥ 5.00: reached, not the goal of 20.0", "ack, run 1: task", "linux/amd64, 2 cores, go1.26, commit 0123456789",
+		"12.0 M", "12.3 k", "0.79", "95 %", "backtrack ÷ none, throughput: 0.79\n",
+		"back at its rate: 16.7\n", "ack, run 1: task", "linux/amd64, 2 cores, go1.26, commit 0123456789",
 	} {
 		if !strings.Contains(b.String(), want) {
 			t.Errorf("%q is not in\n%s", want, b.String())
@@ -157,7 +157,7 @@ svg.dispatchEvent(new PointerEvent("pointermove", {clientX: box.left + box.width
 	if n := strings.Count(dom, `class="trace`); n != 6 { // three strategies, two charts
 		t.Errorf("%d lines were drawn, want 6", n)
 	}
-	for _, want := range []string{"task killed", "falls short", "and one task is killed", `data-drawn="6"`, "M words/s</td>", "(fault ", "4.5 s"} {
+	for _, want := range []string{"task killed", "backtrack ÷ none, throughput: 0.79", "and one task is killed", `data-drawn="6"`, "M words/s</td>", "(fault ", "4.5 s"} {
 		if !strings.Contains(dom, want) {
 			t.Errorf("the page as drawn lacks %q", want)
 		}
