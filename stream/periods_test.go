@@ -128,3 +128,23 @@ func TestPeriodsEndWithoutReads(t *testing.T) {
 		}
 	}
 }
+
+// Keys that have expired are not listed, and a call passes only a few of them.
+func TestListOfExpiredKeysTakesManyCalls(t *testing.T) {
+	const users = 3000
+	j := indexedJob{kind: "deduplicate", span: time.Hour, large: 1, cache: 32 << 10}
+	j.restart(t)
+	for i := range users {
+		j.push(i, i, i)
+	}
+	j.advance(afterMillis(3_600_000 + users))
+	calls, listed := 0, passedSet{}
+	for from, more := uint64(0), true; more; calls++ {
+		var err error
+		from, more, err = j.List("it", "passed", from, 30, listed.take)
+		must.Do(t, err)
+	}
+	if j.inPeriods() != users || len(listed) > 0 || calls < users/40 {
+		t.Errorf("%d calls have listed %d of %d keys", calls, len(listed), j.inPeriods())
+	}
+}

@@ -75,8 +75,14 @@ func (f fetcher) fetch(ctx context.Context, file changelog.File, to io.Writer) e
 	return err
 }
 
-// current fails unless the log has the incarnation's begin record, and no later incarnation.
+// current fails unless the log has the incarnation's begin record, and no later incarnation. A task
+// that downloads while it runs may have purged that record, and then has written the last one.
 func (f fetcher) current(ctx context.Context) error {
+	if last, err := f.w.log.Last(ctx, f.w.alias); err == nil && last.Pos > f.begin.pos {
+		if r, err := parseRecord(f.w.seed, last.Data); err == nil && r.id.writer == f.w.opt.ID {
+			return nil
+		}
+	}
 	probe := *f.w
 	probe.begun, probe.last = true, f.begin
 	_, err := probe.settle(ctx, record{}, nil)

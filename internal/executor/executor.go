@@ -280,9 +280,6 @@ func (e *Executor) incarnate(ctx context.Context) (caughtUp bool, err error) {
 		return err
 	})
 	if err != nil {
-		if errors.Is(err, checkpoint.ErrWentBack) { // while its files were read
-			err = bolt.Outage(err)
-		}
 		in.closeOperator()
 		if cfg.Rested != 0 && history.Incarnation == cfg.Rested+1 { // it has processed nothing either
 			e.set(func(*Info) { e.rested++ })

@@ -93,7 +93,7 @@ func (a *Answer) fill(c *task.Core, q *Question) (err error) {
 		})
 	}
 	a.Next, a.More = q.From, true
-	for began := time.Now(); a.More && err == nil && size < mostBytes && (size == 0 || time.Since(began) < longestHold); {
+	for began, first := time.Now(), true; a.More && err == nil && size < mostBytes && (first || time.Since(began) < longestHold); first = false {
 		a.Next, a.More, err = c.List(q.Step, q.Table, a.Next, atOnce, add)
 	}
 	return err

@@ -2,8 +2,8 @@ package operator
 
 // A Bulk has entries of a table beside its rows. They have a key and one note, and no order.
 type Bulk interface {
-	// Each yields about the most entries from a place on, and returns the next place. Places begin
-	// at 0, stay below bulkPlaces, and do not change.
+	// Each looks at about the most entries from a place on, and yields those that have not ended. It
+	// returns the next place. Places begin at 0, stay below bulkPlaces, and do not change.
 	Each(from uint64, most int, yield func(key []byte, note int64)) (next uint64, more bool)
 	// Find yields the entries of a key.
 	Find(key []byte, yield func(key []byte, note int64))
@@ -24,13 +24,10 @@ func (o *outlet) bulk(key []byte, note int64) {
 	o.put(key, nil, o.notes...)
 }
 
-// listBulk yields about the most entries of the table's Bulk from a place on.
+// listBulk goes over about the most entries of the table's Bulk from a place on. It may yield none.
 func (o *outlet) listBulk(from uint64, most int) (next uint64, more bool) {
-	for more = o.Bulk != nil; more && most > 0 && o.err == nil; {
-		from, more = o.Bulk.Each(from, min(most, bulkPiece), func(key []byte, note int64) {
-			most--
-			o.bulk(key, note)
-		})
+	for more = o.Bulk != nil; more && most > 0 && o.err == nil; most -= bulkPiece {
+		from, more = o.Bulk.Each(from, min(most, bulkPiece), o.bulk)
 	}
 	return from, more
 }

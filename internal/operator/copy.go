@@ -137,7 +137,9 @@ func (c *Copy) write(work int) error {
 	c.left = work
 	for _, k := range c.tables {
 		for k.inBulk && c.left > 0 && k.err == nil { // before any other entry of the table
-			k.place, k.inBulk = k.listBulk(k.place, 1+min(c.left/entryCost, bulkPiece))
+			n, left := min(1+c.left/entryCost, bulkPiece), c.left
+			k.place, k.inBulk = k.listBulk(k.place, n)
+			c.left = min(c.left, left-n*entryCost) // those that have ended are work too
 		}
 		over := !k.inBulk && c.tell(k) && k.watch.Round(func(r Row, again bool) bool {
 			k.entry.Revises, k.entry.Gone = again, false

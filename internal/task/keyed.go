@@ -65,7 +65,13 @@ const fetchAhead = 2
 
 // sourceOf returns the files of a history.
 func sourceOf(ctx context.Context, cfg *Config, h *checkpoint.History) changelog.Source {
-	from := changelog.Source{Fetch: func(f changelog.File, w io.Writer) error { return h.Fetch(ctx, f, w) }}
+	from := changelog.Source{Fetch: func(f changelog.File, w io.Writer) error {
+		err := h.Fetch(ctx, f, w)
+		if errors.Is(err, checkpoint.ErrWentBack) { // the next incarnation begins at what is left
+			return bolt.Outage(err)
+		}
+		return err
+	}}
 	if cfg.Wake != nil {
 		from.Ahead = fetchAhead
 	}
@@ -121,7 +127,7 @@ func (d *snapshots) restoreKeyed(h *checkpoint.History, keyed [][]byte) error {
 	if err == nil {
 		ctx, cancel := context.WithCancel(d.ctx)
 		from, loaded := sourceOf(ctx, &d.cfg, h), false
-		from.Lasting, d.endDownloads = from.Ahead > 0, cancel
+		from.Wake, d.endDownloads = d.cfg.Wake, cancel
 		loaded, err = d.files.Restore(m, from)
 		d.promoted = d.promoted && !loaded
 	}

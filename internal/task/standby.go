@@ -38,6 +38,9 @@ func NewStandby(cfg Config, log checkpoint.Log, opt checkpoint.Options) *Standby
 
 // Follow reads what is new in the log. It may be called again after any error.
 func (s *Standby) Follow(ctx context.Context) error {
+	if s.files != nil && s.files.Err() != nil { // in the background
+		s.Close()
+	}
 	h, changed, err := s.follower.Peek(ctx)
 	if s.current = s.current && !changed && err == nil; s.current || err != nil {
 		return err

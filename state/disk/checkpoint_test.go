@@ -12,6 +12,7 @@ import (
 	"github.com/askback/askback/internal/keyed"
 	"github.com/askback/askback/internal/keyed/changelog"
 	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/state"
 )
 
 // grow adds entries up to n, with a snapshot after each hundred, and does all work that follows.
@@ -79,6 +80,18 @@ func TestHarmedCheckpointIsPassedOver(t *testing.T) {
 	}
 }
 
+func TestWrongProgramLeavesTheCheckpoints(t *testing.T) {
+	j := checkpointed(t, 2000)
+	before, k := j.restores(2000), j.start()
+	must.Get(state.Open[string, payload](k, "ledger"))
+	if err := k.restore(); !errors.Is(err, state.ErrKind) {
+		t.Fatalf("got %v", err)
+	}
+	if k.log.Close(); j.restores(2000) != before {
+		t.Error("they are gone")
+	}
+}
+
 // The log goes back to each of its snapshots, and goes on in another way, while the host keeps its files.
 func TestCheckpointOfAnotherHistoryIsNotUsed(t *testing.T) {
 	for back := 100; back <= 800; back += 100 {
@@ -132,7 +145,7 @@ func TestCheckpointNeedsTheNextSnapshot(t *testing.T) {
 func (j *job) lasting(gate chan error) ledger {
 	j.dir = j.t.TempDir()
 	l, files := j.ledger(), maps.Clone(j.files)
-	must.Get(l.log.Restore(must.Get(changelog.Read(j.chain)), changelog.Source{Ahead: 2, Lasting: true, Fetch: func(f changelog.File, w io.Writer) error {
+	must.Get(l.log.Restore(must.Get(changelog.Read(j.chain)), changelog.Source{Ahead: 2, Wake: l.wake, Fetch: func(f changelog.File, w io.Writer) error {
 		if f.Name != "" && f.Size > 4000 { // not that with the list of maps
 			if err := <-gate; err != nil {
 				return err
@@ -163,6 +176,7 @@ func TestFailedDownloadIsNoFaultOfTheDisk(t *testing.T) {
 	for range cap(gate) {
 		gate <- lost
 	}
+	<-l.woken
 	if err := try(func() { l.check(based) }); !errors.Is(err, lost) || errors.Is(err, changelog.ErrLocal) || !errors.Is(l.snapshot(), lost) {
 		t.Errorf("got %v", err)
 	}

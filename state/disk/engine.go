@@ -38,7 +38,7 @@ func open(dir string, memory int64, label string, base []changelog.File, from ch
 	if err != nil {
 		return nil, local(dir, err)
 	}
-	e := &engine{home: h, fs: newFiles(h)}
+	e := &engine{home: h, fs: newFiles(h, from.Wake)}
 	e.later(h.removeDead)
 	missing, err := e.load(label, base, changelog.Source{Fetch: from.Fetch})
 	if err == nil {
@@ -56,7 +56,7 @@ func (e *engine) start(memory int64, missing []*table, from changelog.Source) (e
 	if loaded && e.kept[0].label == "" { // a checkpoint may yet turn out to be of another history
 		e.later(func() { e.home.pool.keepOnly(e.kept...) })
 	}
-	if e.downloadAll(missing, from.Ahead+1); !from.Lasting {
+	if e.downloadAll(missing, from.Ahead+1); from.Wake == nil {
 		e.downloads.Wait()
 	}
 	if err := e.Err(); err != nil {

@@ -23,6 +23,7 @@ import (
 type files struct {
 	vfs.FS
 	home *home
+	wake func() // may be nil
 
 	tables sync.Map // by the last part of their names
 	naming sync.Mutex
@@ -34,8 +35,8 @@ type files struct {
 // liveDir is pebble's directory among the files.
 const liveDir = "live"
 
-func newFiles(h *home) *files {
-	return &files{FS: vfs.NewMem(), home: h, failed: make(chan struct{}), closed: make(chan struct{})}
+func newFiles(h *home, wake func()) *files {
+	return &files{FS: vfs.NewMem(), home: h, wake: wake, failed: make(chan struct{}), closed: make(chan struct{})}
 }
 
 // local returns the error for a fault in a task's directory.
@@ -54,7 +55,9 @@ func (f *files) fail(err error) {
 // end ends it for any reason.
 func (f *files) end(err error) {
 	if err != nil && f.err.CompareAndSwap(nil, new(err)) {
-		close(f.failed)
+		if close(f.failed); f.wake != nil {
+			f.wake()
+		}
 	}
 }
 
@@ -89,15 +92,23 @@ func (f *files) put(name string, data []byte) error {
 	return errors.Join(err, file.Close())
 }
 
+// refuse returns the fault, if there is one, after a pause: pebble would try again at once.
+func (f *files) refuse() error {
+	err := f.fault()
+	if err != nil {
+		select {
+		case <-f.closed:
+		case <-time.After(100 * time.Millisecond):
+		}
+	}
+	return err
+}
+
 func (f *files) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	if !isTable(name) {
 		return f.FS.Create(name, category)
 	}
-	if err := f.fault(); err != nil {
-		select { // pebble would try again without a pause
-		case <-f.closed:
-		case <-time.After(100 * time.Millisecond):
-		}
+	if err := f.refuse(); err != nil {
 		return nil, err
 	}
 	if err := f.put(name, nil); err != nil {
@@ -115,6 +126,9 @@ func (f *files) Create(name string, category vfs.DiskWriteCategory) (vfs.File, e
 func (f *files) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
 	if !isTable(name) {
 		return f.FS.Open(name, opts...)
+	}
+	if err := f.refuse(); err != nil {
+		return nil, err
 	}
 	if err := f.table(name).await(); err != nil {
 		return nil, err

@@ -49,10 +49,13 @@ func claim(dir string) (h *home, err error) {
 		return nil, err
 	}
 	h.dead = abandoned(dir, workPrefix, func(string) bool { return true })
-	if err = h.pool.mend(); err == nil {
-		err = h.make(dir, workPrefix)
+	err = h.make(dir, workPrefix)
+	if _ = guard.Close(); err == nil {
+		if err = h.pool.mend(); err != nil {
+			h.leave()
+		}
 	}
-	if _ = guard.Close(); err != nil {
+	if err != nil {
 		h.removeDead() // they may be what fills the disk
 	}
 	return h, err

@@ -1,6 +1,7 @@
 package changelog
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 )
@@ -79,21 +80,23 @@ func (l *Log) beginCheckpoint() {
 }
 
 // loadKept restores a manifest from the newest checkpoint that belongs to it, and reports whether
-// there was one. Whatever fails here, the base is left to try.
-func (l *Log) loadKept(m *Manifest, from Source) bool {
+// there was one. After an error that is not the checkpoint's, to load the base would only remove it.
+func (l *Log) loadKept(m *Manifest, from Source) (found bool, err error) {
 	keeper, ok := l.backend.(Keeper)
 	if !ok {
-		return false
+		return false, nil
 	}
 	for _, label := range slices.Backward(slices.Sorted(slices.Values(keeper.Kept()))) {
 		s, ok := spanOf(label)
 		if !ok || s.from.number < m.from.number || s.until.number > m.head.number {
 			continue
 		}
-		l.now.head = s.from
-		if keeper.LoadKept(label, m.base, from) == nil && l.apply(m, from, s.until) == nil {
-			return true
+		if l.now.head = s.from; keeper.LoadKept(label, m.base, from) != nil {
+			continue
+		}
+		if err := l.apply(m, from, s.until); !errors.Is(err, errBroken) && !errors.Is(err, ErrLocal) {
+			return true, err
 		}
 	}
-	return false
+	return false, nil
 }

@@ -49,13 +49,12 @@ func (l *Log) follows(m *Manifest) bool {
 }
 
 func (l *Log) load(m *Manifest, from Source) error {
-	if l.loadKept(m, from) {
-		return nil
-	}
-	l.now.head = m.from
-	err := l.backend.Load(m.base, from)
-	if err == nil {
-		err = l.apply(m, from, mark{})
+	found, err := l.loadKept(m, from)
+	if !found {
+		l.now.head = m.from
+		if err = l.backend.Load(m.base, from); err == nil {
+			err = l.apply(m, from, mark{})
+		}
 	}
 	if err != nil {
 		l.now.head = mark{} // the base may have changes that another manifest has not

@@ -15,9 +15,9 @@ type Source struct {
 	Fetch func(f File, w io.Writer) error
 	// Ahead is how many files may be fetched at once, on other goroutines; 0: none.
 	Ahead int
-	// Lasting tells that Fetch works until the backend is closed, and that the files stay while its
-	// log needs them. So Load may return before it has all of a base.
-	Lasting bool
+	// Wake, if not nil, tells that Fetch works until the backend is closed, and that the files stay while
+	// its log needs them. So Load may return before it has all of a base. Wake is called at a later fault.
+	Wake func()
 }
 
 // Copy writes a file to w, and then checks it.
