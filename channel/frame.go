@@ -45,7 +45,7 @@ type Header struct {
 	First       msgid.Seq         // sequence number of the first item, at least 1
 	Count       uint32            // how many items, at least 1
 	Flags       Flags
-	Birth       int64 // when the root of the oldest tuple was born, Unix nanoseconds; 0 unknown. For latency figures only
+	Birth       int64 // when the root of the oldest tuple was born, Unix nanoseconds; 0 unknown. For latency figures, and the turns of inputs
 	// Before and After are the CRC-32C of all the channel's items since sequence number 1: those before First,
 	// and those up to the last of this frame.
 	Before, After uint32

@@ -37,6 +37,7 @@ func Init[I, O any, PI inlet[I], PO outlet[O]](c *Core, cfg Config, inc msgid.In
 		c.outlets = append(c.outlets, PO(&outputs[o]).end())
 		*c.outlets[o] = Outlet{Index: Output(o), Port: port}
 	}
+	c.Turns.inlets = c.inlets
 	return inputs, outputs
 }
 

@@ -1,6 +1,8 @@
 package recovery
 
 import (
+	"math"
+
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/msgid"
 )
@@ -35,29 +37,52 @@ func InputsEnded[T any](inputs []T, ended func(*T) bool) bool {
 // Turns gives the inputs of a task their turns, round robin. The zero Turns begins with the first input.
 type Turns struct {
 	Held func(in int) bool // whether an input must wait although it is ready; nil: none does
-	// Lagging returns the input that the others wait for in event time, or -1. It has every other turn. May be nil.
+	// Lagging returns the input that the others wait for, or Oldest, or -1. It has every other turn. May be nil.
 	Lagging func() int
+	inlets  []*Inlet // of the inputs
 	next    int
 	extra   bool // the last turn was such a one
 }
 
+// Oldest stands for the ready input whose next frame has the earliest birth. Births are of the clocks
+// of several hosts, so they may be wrong: that input has no more than every other turn.
+const Oldest = -2
+
 // Next returns the next input in turn that is ready, or nil. An input that stays ready waits for no more turns than
 // twice the number of inputs.
 func Next[T any](t *Turns, inputs []T, ready func(*T) bool) *T {
+	may := func(i int) bool { return ready(&inputs[i]) && (t.Held == nil || !t.Held(i)) }
 	if t.extra = !t.extra && t.Lagging != nil; t.extra {
-		if i := t.Lagging(); i >= 0 && ready(&inputs[i]) {
+		i := t.Lagging()
+		if i == Oldest {
+			i = t.oldest(may)
+		}
+		if i >= 0 && ready(&inputs[i]) {
 			return &inputs[i]
 		}
 		t.extra = false
 	}
 	for k := range inputs {
-		i := (t.next + k) % len(inputs)
-		if in := &inputs[i]; ready(in) && (t.Held == nil || !t.Held(i)) {
+		if i := (t.next + k) % len(inputs); may(i) {
 			t.next = i + 1
-			return in
+			return &inputs[i]
 		}
 	}
 	return nil
+}
+
+// oldest returns the input with the oldest next frame among those that may have a turn, or -1.
+func (t *Turns) oldest(may func(i int) bool) int {
+	oldest, birth := -1, int64(math.MaxInt64)
+	for i, in := range t.inlets {
+		if in.Ready.Len() == 0 {
+			continue
+		}
+		if b := in.Ready.Front().Birth; b != 0 && b < birth && may(i) {
+			oldest, birth = i, b
+		}
+	}
+	return oldest
 }
 
 // Blocked returns the output that keeps a task from running its operator: the first one that is a window of bytes ahead of

@@ -67,6 +67,40 @@ func TestTurnsAreFair(t *testing.T) {
 	})
 }
 
+// The input with the oldest frame has every other turn, and no more however old its frames seem.
+func TestOldestHasEveryOtherTurn(t *testing.T) {
+	type input struct{ recovery.Inlet }
+	type output struct{ recovery.Outlet }
+	for name, c := range map[string]struct {
+		births [3]int64
+		held   int
+		want   string
+	}{
+		"the last is oldest":  {[3]int64{7, 9, 1}, -1, "20212220"},
+		"no birth is not old": {[3]int64{0, 9, 10}, -1, "10111210"},
+		"no births":           {[3]int64{}, -1, "01201201"},
+		"the oldest is held":  {[3]int64{7, 9, 1}, 2, "00010001"},
+	} {
+		var core recovery.Core
+		inputs, _ := recovery.Init[input, output](&core, recovery.Config{
+			Inputs:  make([]recovery.Port, 4), // the last one stays empty
+			Held:    func(in int) bool { return in == c.held },
+			Lagging: func() int { return recovery.Oldest },
+		}, 1)
+		for i, birth := range c.births {
+			inputs[i].Push(channel.Frame{Header: channel.Header{Birth: birth}})
+		}
+		var got []byte
+		for range c.want {
+			in := recovery.Next(&core.Turns, inputs, func(in *input) bool { return in.Ready.Len() > 0 })
+			got = append(got, '0'+byte(in.Index))
+		}
+		if string(got) != c.want {
+			t.Errorf("%s: turns %s, want %s", name, got, c.want)
+		}
+	}
+}
+
 // An output blocks when it is a window ahead, or when all retain too much, and then it is the fullest one.
 func TestBlocked(t *testing.T) {
 	type output struct{ ahead, retained uint64 }

@@ -21,12 +21,16 @@ func (c *clock) held(in int) bool {
 }
 
 // lagging implements recovery.Turns.Lagging. What the other inputs are ahead stays open in the task's state,
-// which is slower the larger it is.
+// which is slower the larger it is. Without event time, branches that meet are kept in step by the age of their frames (ADR 0088).
 func (c *clock) lagging() int {
-	if !c.load.Pressed || !c.eventTime.known || c.eventTime.inputs == nil {
-		return -1
+	switch {
+	case !c.load.Pressed:
+	case c.eventTime.known && c.eventTime.inputs != nil:
+		return c.eventTime.least()
+	case len(c.cfg.Task.Operator.Inputs) > 1:
+		return recovery.Oldest
 	}
-	return c.eventTime.least()
+	return -1
 }
 
 // align takes note of the turn of an input that is ahead.
