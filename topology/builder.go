@@ -46,7 +46,7 @@ func (b *Builder) Restart(p RestartPolicy) *Builder {
 }
 
 // MaxLinger bounds how long a task holds tuples back to send more at once, at least a millisecond. A short time lowers latency
-// and costs CPU time. By default a task waits up to 25 ms where its log is slow, as on a cluster, and up to a second where
+// and costs CPU time. By default a task waits up to 25 ms at full load or where its log is slow, as on a cluster, and up to a second where
 // thousands of channels keep the process busy. A deploy may change it.
 func (b *Builder) MaxLinger(d time.Duration) *Builder {
 	if d < time.Millisecond {

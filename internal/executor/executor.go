@@ -31,6 +31,7 @@ import (
 	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"
+	"github.com/askback/askback/topology"
 )
 
 // Options describe a task and how to run it. New applies the defaults.
@@ -269,6 +270,7 @@ func (e *Executor) incarnate(ctx context.Context) (caughtUp bool, err error) {
 	defer end(nil)
 	in := &incarnation{task: cfg.Task, inbox: newInbox(), publish: e.publish, appended: e.appended, refusal: &e.refusal, activity: &e.activity, end: end, over: calls.Done()}
 	in.gauge.linger, in.gauge.most = e.opt.Linger, cfg.Plan.MaxLinger
+	in.gauge.depth = depth(cfg.Task.Operator, map[*topology.Operator]int64{})
 	cfg.Wake, cfg.Load = in.inbox.wake, in.gauge.load
 	cfg.Wait = func() error { return in.wait(calls) }
 	cfg.Stopwatch = func() time.Duration { return time.Since(in.began) }

@@ -97,7 +97,7 @@ func (in *incarnation) stop() {
 // ends, with the cause (nil if there is no other than the end of the run), or when the task cannot continue.
 func (in *incarnation) run(ctx context.Context) error {
 	c := in.core
-	in.began, in.restored = time.Now(), in.positions()
+	in.began, in.restored = in.gauge.begin(time.Now()), in.positions()
 	c.Start()
 	in.timer = time.NewTimer(time.Hour)
 	defer in.timer.Stop()

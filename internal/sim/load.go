@@ -11,7 +11,7 @@ import (
 func (s *Settings) load(now recovery.Tick, t *topology.Task) task.Load {
 	l := task.Load{Linger: recovery.Tick(s.Linger)}
 	if pace := recovery.Tick(s.Pace); pace > 0 && (now/(20*pace)+recovery.Tick(t.Number))%3 != 0 {
-		l.Append, l.Pressed = pace, true
+		l.Append, l.Phase, l.Pressed = pace, recovery.Tick(t.Number)%pace, true
 	}
 	return l
 }

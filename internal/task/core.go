@@ -287,7 +287,7 @@ func (c *Core) pace() recovery.Pace {
 	}
 	c.source.pace.Store(int64(c.load.Append))
 	cost := c.snapshots.lastSnapshot + channelCost*(len(c.cfg.Task.In)+len(c.cfg.Task.Out))
-	return recovery.Pace{Append: c.load.Append, Pressed: c.load.Pressed, Costly: cost >= c.cfg.SmallState}
+	return recovery.Pace{Append: c.load.Append, Phase: c.load.Phase, Pressed: c.load.Pressed, Costly: cost >= c.cfg.SmallState}
 }
 
 // channelCost is about how many bytes of a snapshot cost as much as one channel does: its frame is

@@ -8,8 +8,8 @@ type Load struct {
 	// Linger is how long, in milliseconds, an open frame waits to become full. With 0 an idle task
 	// seals its frames at once, and a busy one within a millisecond.
 	Linger recovery.Tick
-	// Append is recovery.Pace.Append.
-	Append recovery.Tick
+	// Append and Phase are those of recovery.Pace.
+	Append, Phase recovery.Tick
 	// Pressed tells that the task has no time to spare.
 	Pressed bool
 }
@@ -20,7 +20,7 @@ func (l *loop) sealFrom() recovery.Tick {
 	if l.appendedAt == 0 {
 		return 0
 	}
-	return min(l.appendedAt, l.outputs.oldest) + l.load.Append
+	return recovery.Pace{Append: l.load.Append, Phase: l.load.Phase}.After(min(l.appendedAt, l.outputs.oldest))
 }
 
 // sealAfter returns when the open frames are due, if the load stays as it is.

@@ -7,17 +7,15 @@ import "github.com/askback/askback/internal/recovery"
 // appendAt returns the moment from which determinants are appended for frames that wait. A quarter
 // of a window does not wait for the pace, or the task would soon be out of credit.
 func (m *machine) appendAt(idle bool) recovery.Tick {
-	l, pause := &m.determinants, m.pace.Append
-	if l.sealed >= m.Window/4 {
-		return l.appendedAt
+	l := &m.determinants
+	switch {
+	case l.sealed >= m.Window/4:
+	case m.pace.Append > 0 && l.appendedAt != 0 && m.standings.full == 0 && !m.Snap.Draining():
+		return m.pace.After(l.appendedAt)
+	case !idle:
+		return l.appendedAt + 1
 	}
-	if l.appendedAt == 0 || m.standings.full > 0 || m.Snap.Draining() {
-		pause = 0
-	}
-	if !idle {
-		pause = max(1, pause)
-	}
-	return l.appendedAt + pause
+	return l.appendedAt
 }
 
 // pressed reports whether this task has no time to spare, or one before it: they may share their processors.

@@ -178,6 +178,10 @@ func (s *script) perform(verb string, args []string) []string {
 		x := w.task(arg[0]).running()
 		x.pace = recovery.Pace{Append: recovery.Tick(s.number(arg[1])), Pressed: slices.Contains(args, "pressed"), Costly: slices.Contains(args, "costly")}
 		x.tick()
+	case "phase":
+		x := w.task(arg[0]).running()
+		x.pace.Phase = recovery.Tick(s.number(arg[1]))
+		x.tick()
 	case "append":
 		w.task(arg[0]).writer(func(x *instance) bool { return x.appending != nil }).appended(arg[1] != "unanswered")
 	case "forget":
