@@ -87,11 +87,11 @@ func (f *jsonFormat[T]) NewDecoder() (Decoder[T], error) {
 }
 
 func (*jsonFormat[T]) NewEncoder() (Encoder[T], error) {
-	write, err := newJSONWriter(reflect.TypeFor[T]())
+	e, err := newJSONWriter(reflect.TypeFor[T]())
 	if err != nil {
 		return nil, err
 	}
-	return &jsonEncoder[T]{write}, nil
+	return &jsonEncoder[T]{e}, nil
 }
 
 // A splitter is what a generic decoder embeds in place of its core, whose other methods would be
@@ -111,12 +111,14 @@ func (d *jsonDecoder[T]) Decode(ctx context.Context, record []byte, v *T) error 
 }
 
 type jsonEncoder[T any] struct {
-	write func(dst []byte, v any) ([]byte, error)
+	core *jsonWriter
 }
 
 func (e *jsonEncoder[T]) Append(ctx context.Context, dst []byte, v *T) ([]byte, error) {
-	out, err := e.write(dst, v)
-	jsonCheckWritten(ctx, out[len(dst):])
+	out, err := e.core.append(dst, v)
+	if !e.core.wasPlain {
+		jsonCheckWritten(ctx, out[len(dst):])
+	}
 	return out, err
 }
 
@@ -130,14 +132,18 @@ func (f jsonOptions) newReader(t reflect.Type) (*jsonReader, error) {
 	if err := jsonFits(t, jsonReading); err != nil {
 		return nil, fmt.Errorf("%v cannot be read from JSON: %w", t, err)
 	}
-	return &jsonReader{
+	d := &jsonReader{
 		jsonFile: jsonFile{jsonOptions: f, objects: jsonObject(t) || len(f.wrappers) > 0},
 		doubts:   newJSONDoubts(t),
 		fast:     jsonAgreed(t, jsonReading),
-	}, nil
+	}
+	if d.fast && len(f.wrappers) == 0 {
+		d.plain = plainReader{plainRoot: plainRoot{shape: jsonReading.plain(t, nil)}, strict: f.strict, maxDepth: f.maxDepth}
+	}
+	return d, nil
 }
 
-func newJSONWriter(t reflect.Type) (func(dst []byte, v any) ([]byte, error), error) {
+func newJSONWriter(t reflect.Type) (*jsonWriter, error) {
 	err := codec.LostInJSON(t, true)
 	if err == nil {
 		err = jsonFits(t, jsonWriting)
@@ -151,14 +157,16 @@ func newJSONWriter(t reflect.Type) (func(dst []byte, v any) ([]byte, error), err
 	if jsonAgreed(t, jsonWriting) {
 		e.fast = fast.NewEncoder(&e.out)
 		e.fast.SetEscapeHTML(false)
+		e.plain.shape = jsonWriting.plain(t, nil)
 	}
-	return e.append, nil
+	return e, nil
 }
 
-// A jsonReader takes from the fast library only its successes. Whatever that refuses, encoding/json
-// reads again: an error is stored with a dead letter, so it must not depend on who found it.
+// A jsonReader takes from the plain reader and the fast library only their successes. Whatever they refuse,
+// encoding/json reads again: an error is stored with a dead letter, so it must not depend on who found it.
 type jsonReader struct {
 	jsonFile
+	plain  plainReader
 	fast   bool
 	doubts jsonDoubts
 	ahead  int  // records that are split off, and not decoded
@@ -189,6 +197,10 @@ func (d *jsonReader) decode(ctx context.Context, record []byte, v any) error {
 		if err := limit.Check(len(record)); err != nil {
 			return err
 		}
+	}
+	if into := reflect.ValueOf(v); d.plain.read(record, into) {
+		d.doubts.checkPlain(ctx, record, into.Elem(), d.ended && d.ahead == 0)
+		return nil
 	}
 	text := record
 	if len(text) == 0 || text[0] != '{' {
@@ -268,12 +280,20 @@ func jsonAbsent(text []byte, into any) error {
 }
 
 type jsonWriter struct {
+	plain    plainRoot
+	wasPlain bool // the last value
 	out      bytes.Buffer
 	standard *json.Encoder
 	fast     *fast.Encoder // nil for a type that is left to encoding/json
 }
 
 func (e *jsonWriter) append(dst []byte, v any) ([]byte, error) {
+	if e.wasPlain = false; e.plain.tries() {
+		if out := e.plain.shape.write(dst, reflect.ValueOf(v).UnsafePointer()); e.plain.took(out != nil) {
+			e.wasPlain = true
+			return out, nil
+		}
+	}
 	e.out = *bytes.NewBuffer(dst)
 	var err error
 	if e.fast == nil || !e.quickly(v) {

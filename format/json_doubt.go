@@ -73,6 +73,15 @@ func (d *jsonDoubts) check(ctx context.Context, text []byte, v reflect.Value, la
 	}
 }
 
+// checkPlain is check for a text that a plainReader has taken. That has a match, is Unicode, and fills no any.
+func (d *jsonDoubts) checkPlain(ctx context.Context, text []byte, v reflect.Value, last bool) {
+	if d.records&(d.records+1) == 0 || len(d.absent) > 0 && d.names != nil {
+		d.check(ctx, text, v, last)
+	} else {
+		d.records++
+	}
+}
+
 func (d *jsonDoubts) checkNames(ctx context.Context, text []byte, t reflect.Type) {
 	known := func(key []byte) bool {
 		return slices.ContainsFunc(d.names, func(name string) bool { return strings.EqualFold(name, string(key)) })

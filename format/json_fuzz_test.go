@@ -64,6 +64,31 @@ type (
 		C map[jsonLevel]bool `json:"c"`
 		E **int              `json:"é"`
 	}
+	jsonPlain struct { // and jsonScalars, for reading
+		A []jsonPlainPart `json:"a,omitempty"`
+		B *jsonPlainPart  `json:"b,omitempty"`
+		C time.Time       `json:"c,omitempty"`
+		D []string        `json:"d"`
+		E []*time.Time    `json:"e"`
+		F [][]int8        `json:"f,omitempty"`
+		jsonPlainRest
+	}
+	jsonPlainRest struct {
+		K *uint16
+		S []float64
+		X struct{}
+	}
+	jsonPlainPart struct {
+		A string  `json:"a,omitempty"`
+		B int32   `json:"b,omitempty"`
+		C float64 `json:"c,omitempty"`
+		D bool    `json:"d,omitempty"`
+		E uint8   `json:"e,omitempty"`
+		F int64   `json:"f,omitempty"`
+		G uint64  `json:"user_id,omitempty"`
+		K *string `json:",omitempty"`
+		S uint32  `json:",omitempty"`
+	}
 	JSONBase  struct{ A, D int }
 	jsonLevel int
 	jsonEcho  struct{ text string }
@@ -208,6 +233,7 @@ func jsonComparisons(t testing.TB) []func(*testing.T, []byte) {
 	return []func(*testing.T, []byte){
 		jsonCompare[jsonScalars](t, true), jsonCompare[jsonNested](t, true), jsonCompare[jsonMethods](t, true),
 		jsonCompare[*jsonEmbeds](t, true), jsonCompare[map[string]any](t, true), jsonCompare[any](t, true),
+		jsonCompare[jsonPlain](t, true), jsonCompare[*jsonPlainPart](t, true),
 		jsonCompare[[]float32](t, false), jsonCompare[struct{ E []byte }](t, false),
 		jsonCompare[[]int](t, true), jsonCompare[struct {
 			F int64 `json:",string"`
@@ -234,6 +260,7 @@ func jsonCompare[T any](t testing.TB, fast bool) func(*testing.T, []byte) {
 			}
 			good := valid && standard.Decode(&want) == nil
 			scratch := bytes.Clone(record)
+			d.core.plain.debt = 0 // so that it tries each
 			err := d.Decode(ctx, scratch, &got)
 			clear(scratch) // the value must not refer to it
 			if good != (err == nil) || good && !reflect.DeepEqual(got, want) && !jsonRefills(text) {
@@ -246,6 +273,7 @@ func jsonCompare[T any](t testing.TB, fast bool) func(*testing.T, []byte) {
 			out := json.NewEncoder(&buf)
 			out.SetEscapeHTML(false)
 			failed := out.Encode(&want)
+			encoder.(*jsonEncoder[T]).core.plain.debt = 0
 			written, err := encoder.Append(ctx, []byte("x"), &want)
 			if (err == nil) != (failed == nil) || err == nil && string(written)+"\n" != "x"+buf.String() {
 				t.Errorf("%q as %T is written\n  as %q, %v\nwant %q, %v", record, got, written, err, &buf, failed)

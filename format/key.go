@@ -10,4 +10,4 @@ type KeyEncoder[T any] interface {
 
 func (f funcs[T]) AppendKey(dst []byte, v *T) ([]byte, error) { return f.encode(dst, *v) }
 
-func (e *jsonEncoder[T]) AppendKey(dst []byte, v *T) ([]byte, error) { return e.write(dst, v) }
+func (e *jsonEncoder[T]) AppendKey(dst []byte, v *T) ([]byte, error) { return e.core.append(dst, v) }

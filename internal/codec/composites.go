@@ -99,7 +99,7 @@ type slice struct {
 func sliceOf(t reflect.Type, elem *coder) *coder {
 	size := t.Elem().Size()
 	return &coder{
-		whole: true, nilable: true, nests: 1 + elem.nests,
+		whole: true, nilable: true, nests: 1 + elem.nests, list: elem.kind == kindString,
 		write: func(dst []byte, p unsafe.Pointer) (_ []byte, err error) {
 			s := (*slice)(p)
 			if s.data == nil {

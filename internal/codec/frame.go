@@ -98,12 +98,18 @@ func (r *FormReader) scanFields(payload []byte, at int, v unsafe.Pointer) int {
 	for i := range r.steps {
 		s := &r.steps[i]
 		p := unsafe.Add(v, s.offset)
+		if s.list && at < len(payload) {
+			if rest, ok := r.strings.readList(payload[at:], p); ok {
+				at = len(payload) - len(rest)
+				continue
+			}
+		}
 		end, err := wire.Skip(payload, at, tuple.MaxDepth-1)
 		if err != nil {
 			return 0
 		}
 		if s.kind == kindString && payload[at]-wire.FixStr < 32 {
-			*(*string)(p) = string(payload[at+1 : end])
+			*(*string)(p) = r.strings.Of(payload[at+1 : end])
 		} else if _, err := s.read(payload[at:end], p); err != nil {
 			return 0
 		}

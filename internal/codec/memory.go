@@ -26,6 +26,8 @@ type coder struct {
 	whole bool
 	// nilable means that a value may be written as nil, so that a pointer to it would look like nil.
 	nilable bool
+	// list means that a value is a slice of strings.
+	list bool
 	// nests is how deep arrays and maps nest in the value.
 	nests int
 	// write appends the value at p. An error is that of a method of the user's, or its panic.
@@ -175,9 +177,16 @@ func (r *FormReader) read(t tuple.Tuple, p unsafe.Pointer) error {
 			}
 		case kindString:
 			if n := int(b - wire.FixStr); n < 32 {
-				*(*string)(p) = string(src[1 : 1+n])
+				*(*string)(p) = r.strings.Of(src[1 : 1+n])
 				src = src[1+n:]
 				continue
+			}
+		case other:
+			if s.list {
+				if rest, ok := r.strings.readList(src, p); ok {
+					src = rest
+					continue
+				}
 			}
 		case kindInt64, kindUint64:
 			if b < wire.FixMap {

@@ -13,12 +13,14 @@ import (
 // ErrFields occurs when a stream has none of the fields of the type that it is to be read as.
 var ErrFields = errors.New("codec: no field in common")
 
-// A FormReader reads the tuples of one stream as values of one type. It does not change, and any goroutine may use it.
+// A FormReader reads the tuples of one stream as values of one type. Any goroutine may use it, unless it has Strings.
 type FormReader struct {
 	steps []step // in the order of the tuple's fields
 	width int    // how many fields of the tuple are read or skipped
 	typ   reflect.Type
 	clear bool // a value is zeroed before it is read
+
+	strings *Strings // may be nil
 
 	// For Scan:
 	scans bool // each field of the tuple is read
@@ -62,6 +64,9 @@ func (c *Form) Bind(f *tuple.Fields) (*FormReader, error) {
 	r.scans, r.bytes, r.words, r.size = len(r.steps) == f.Len() && f.Len() < 16, c.bytes, wordsOf(r.steps), c.typ.Size()
 	return r, nil
 }
+
+// Use has the reader make its strings with s. It is then for the goroutine of s only.
+func (r *FormReader) Use(s *Strings) { r.strings = s }
 
 // Decode reads a tuple into the value at v, and sets all of it. Byte slices in it are views of the tuple and valid as long as it is;
 // all else may be kept. The error is a *tuple.FieldError that names the field; the value is then unspecified, and t.Err is as it

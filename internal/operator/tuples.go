@@ -38,12 +38,17 @@ func (t *Type) take(f *tuple.Fields, to Push, under rules.Rules, toExact bool) (
 	}, nil
 }
 
+// reader returns one for a single goroutine.
 func (t *Type) reader(f *tuple.Fields, under rules.Rules, toExact bool) (*codec.FormReader, error) {
 	c, err := FormUnder(under, t.Type, toExact)
 	if err != nil {
 		return nil, err
 	}
-	return c.Bind(f)
+	r, err := c.Bind(f)
+	if err == nil {
+		r.Use(new(codec.Strings))
+	}
+	return r, err
 }
 
 // Dead returns the type of the dead letters of t. Letters is that of Dead[T].
