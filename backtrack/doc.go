@@ -193,7 +193,7 @@
 // An operator that is nondeterministic by nature is declared so. Its determinants are not recorded, since they would not
 // help: its outputs and its state are in the log, as a snapshot, before they are released, frame by frame or tuple by tuple
 // (recovery.Pessimism). Restoring it executes no tuple again. Each frame waits for an append, and each append holds the
-// state's changes.
+// state's changes. While more than a few frames are retained, it holds only the new ones (C4).
 //
 // # The caller's duties
 //

@@ -54,6 +54,7 @@ type Instance struct {
 
 	fields *tuple.Fields // of the tuple before: identifies its input
 	from   inlet
+	ready  Ref // see Decoded
 	inlets map[*tuple.Fields]inlet
 	keys   map[*tuple.Fields]func(tuple.Tuple) (string, bool) // see KeyOf
 
@@ -232,6 +233,22 @@ func (x *Instance) Push(t tuple.Tuple) error {
 	return x.from.take(t)
 }
 
+// Decoded gives the next Execute the value of its tuple, as Push has passed it on. It is for a step with Part.Bolt.
+func (x *Instance) Decoded(v Ref) { x.ready = v }
+
+// orDecoded returns take as one that prefers the value of Decoded.
+func (x *Instance) orDecoded(take func(tuple.Tuple) error, to Push) func(tuple.Tuple) error {
+	return func(t tuple.Tuple) error {
+		v := x.ready
+		if v == nil {
+			return take(t)
+		}
+		x.ready = nil
+		to.At(v)
+		return nil
+	}
+}
+
 // locate finds the input of a tuple. The fields of each stream are a value of their own.
 func (x *Instance) locate(t tuple.Tuple, f *tuple.Fields) error {
 	take, ok := x.inlets[f]
@@ -267,6 +284,9 @@ func (x *Instance) input(i int, f *tuple.Fields) (inlet, error) {
 	take, err := in.Type.take(f, to.sampled(samplers), x.rules, in.Exact)
 	if err != nil {
 		return inlet{}, err
+	}
+	if x.steps[0].Bolt != nil {
+		take = x.orDecoded(take, to) // Push has sampled it
 	}
 	from := inlet{take: take}
 	if x.ids == nil && in.Type.dead == nil {

@@ -61,7 +61,7 @@ func (r *recorder) Calls() *lookup.Calls {
 }
 
 // Begin implements lookup.Operator.
-func (r *recorder) Begin(t tuple.Tuple) []*lookup.Call {
+func (r *recorder) Begin(t tuple.Tuple) *lookup.Ticket {
 	before := r.k.running
 	defer func() { r.k.running = before }()
 	r.k.running, r.id = r, t.ID()
@@ -69,12 +69,13 @@ func (r *recorder) Begin(t tuple.Tuple) []*lookup.Call {
 }
 
 // Answer implements lookup.Operator.
-func (r *recorder) Answer(calls []*lookup.Call) {
-	if len(calls) == 0 || !lookup.Done(calls) {
+func (r *recorder) Answer(t *lookup.Ticket) {
+	if t == nil || len(t.Calls) == 0 || !t.Done() {
 		r.k.w.violate("I3", "%v executes a tuple that has no answer", r.alias)
+	} else {
+		r.answers = t.Calls
 	}
-	r.answers = calls
-	r.inner.(lookup.Operator).Answer(calls)
+	r.inner.(lookup.Operator).Answer(t)
 }
 
 // noteAnswers adds the answers for the running tuple to its history.

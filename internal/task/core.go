@@ -2,7 +2,6 @@ package task
 
 import (
 	"github.com/askback/askback/channel"
-	"github.com/askback/askback/internal/operator/lookup"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/task/guard"
 	"github.com/askback/askback/msgid"
@@ -215,7 +214,7 @@ func (c *Core) Work() (busy bool) {
 		}
 	}
 	if l := c.consumer.lookahead; l != nil {
-		if busy = l.begin() || busy; l.waits && !lookup.Done(l.calledFor(c.consumer.cursor.Seq())) {
+		if busy = l.begin() || busy; l.waits && !l.calledFor(c.consumer.cursor.Seq()).Done() {
 			return busy
 		}
 		c.paused, l.waits = c.paused || l.waits, false // the frame goes on at the cursor's tuple

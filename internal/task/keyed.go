@@ -148,6 +148,8 @@ func (d *snapshots) freezeKeyed(full bool, own []byte) bool {
 	switch ahead := d.source.logsAhead(); {
 	case d.large(own):
 		full = full || d.last.deltas > len(own) || !ahead && d.wantsFull()
+	case d.mostlyFrames():
+		full = full || d.framesWantFull()
 	case !ahead: // else the snapshot is mostly frames, and the machine decides
 		full = full || d.store.Size() < d.cfg.SmallState || d.wantsFull()
 	case len(own) > recovery.LargePosition: // the machine counts on deltas

@@ -39,7 +39,7 @@ type lookInput struct {
 type begun struct {
 	source msgid.Incarnation
 	seq    msgid.Seq
-	calls  []*lookup.Call
+	ticket *lookup.Ticket
 }
 
 // startLookahead gives a task whose operator makes outside calls its lookahead.
@@ -89,7 +89,7 @@ func (c *consumer) runnable(in recovery.Input, first, last msgid.Seq) uint64 {
 		p := &c.lookahead.inputs[in]
 		last = min(last, p.seen)
 		for i := 0; i < len(p.begun) && p.begun[i].seq <= last; i++ {
-			if !lookup.Done(p.begun[i].calls) {
+			if !p.begun[i].ticket.Done() {
 				last = p.begun[i].seq - 1
 			}
 		}
@@ -143,11 +143,11 @@ func (l *lookahead) beginNext(in int) bool {
 
 // calledFor returns the calls for a tuple of the delivered frame. It drops those before it: a machine has taken their
 // tuples back, or they were given up without being executed.
-func (l *lookahead) calledFor(seq msgid.Seq) []*lookup.Call {
+func (l *lookahead) calledFor(seq msgid.Seq) *lookup.Ticket {
 	p := &l.inputs[l.work.Input]
 	for len(p.begun) > 0 || l.beginNext(int(l.work.Input)) {
 		if b := &p.begun[0]; b.seq == seq && b.source == l.work.Frame.Incarnation {
-			return b.calls
+			return b.ticket
 		}
 		p.drop()
 	}
@@ -164,9 +164,9 @@ func (p *lookInput) drop() {
 
 // answer passes the calls for such a tuple to the operator. If they are not done, the task waits.
 func (l *lookahead) answer(seq msgid.Seq) {
-	calls := l.calledFor(seq)
-	if l.waits = !lookup.Done(calls); !l.waits {
-		l.op.lookups.Answer(calls)
+	ticket := l.calledFor(seq)
+	if l.waits = !ticket.Done(); !l.waits {
+		l.op.lookups.Answer(ticket)
 		l.inputs[l.work.Input].drop()
 	}
 }
@@ -182,7 +182,7 @@ func (l *lookahead) passFrame(in recovery.Input, f *channel.Frame) {
 func (l *lookahead) outage() (oldest *lookup.Outage) {
 	for in := range l.inputs {
 		if p := &l.inputs[in]; len(p.begun) > 0 {
-			for _, call := range p.begun[0].calls {
+			for _, call := range p.begun[0].ticket.Calls {
 				if o := call.Away(); o != nil && (oldest == nil || o.Since.Before(oldest.Since)) {
 					oldest = o
 				}

@@ -12,6 +12,7 @@ import (
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/task/unsaved"
+	"github.com/askback/askback/topology"
 )
 
 // snapshots drives the task's log and owns its keyed state: it captures the task, passes records,
@@ -34,6 +35,7 @@ type snapshots struct {
 	count     int      // stored by this incarnation
 	committed bool     // see Core.HasSnapshot
 	chain     int      // snapshots since the last full one, that one included
+	added     int      // bytes of the increments among them
 	exports   int      // how many are under way
 	last      lastOwn
 
@@ -96,7 +98,7 @@ func (d *snapshots) freeze(full bool) {
 	}
 	d.findUnsaved()
 	if full = d.freezeKeyed(full || d.chain == 0, own); full {
-		d.chain = 0
+		d.chain, d.added = 0, 0
 	}
 	d.capture = &capture{full: full, began: d.now, own: own, position: d.source.releasable(own[at:])}
 	if d.large(own) {
@@ -115,6 +117,19 @@ func (d *snapshots) wantsFull() bool {
 		return d.chain >= 8*maxChain
 	}
 	return d.chain >= maxChain || d.store.WantFull()
+}
+
+// mostlyFrames reports whether a full snapshot would be mostly frames that the one before has too. A
+// pessimistic task stores hundreds while its targets store one.
+func (d *snapshots) mostlyFrames() bool {
+	return d.cfg.Task.Operator.Pessimism != topology.Optimistic && d.cfg.Plan.Strategy.KeepsIDs() &&
+		d.machine.Status().Retained > max(d.cfg.SmallState, d.store.Size())
+}
+
+// framesWantFull is wantsFull for such a task. It waits for a moment when few frames are retained, as
+// far as a restore and the room in the log allow.
+func (d *snapshots) framesWantFull() bool {
+	return d.chain >= 4*maxChain || d.added >= min(8*d.machine.Status().Retained, d.cfg.Settings.Defaulted().HardBound/2)
 }
 
 // encodeSome encodes some of the frozen state. It reports whether there was any.
@@ -183,7 +198,9 @@ func (d *snapshots) stored(kept int) {
 	tentative := d.capture.tentative
 	d.durable.Bytes += uint64(d.capture.size)
 	d.durable.Took += time.Duration(d.now-d.capture.began) * time.Millisecond
-	d.chain++
+	if d.chain++; !d.capture.full {
+		d.added += d.capture.size
+	}
 	d.lastSnapshot, d.filed = d.capture.size+d.filed, 0
 	d.measureFiles()
 	d.count++

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/eventtime"
-	"github.com/askback/askback/internal/operator/lookup"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/msgid"
@@ -127,7 +126,7 @@ func (c *Core) Awaits() bool {
 		return false
 	}
 	for in := range c.consumer.lookahead.inputs {
-		if p := &c.consumer.lookahead.inputs[in]; len(p.begun) > 0 && !lookup.Done(p.begun[0].calls) {
+		if p := &c.consumer.lookahead.inputs[in]; len(p.begun) > 0 && !p.begun[0].ticket.Done() {
 			return true
 		}
 	}

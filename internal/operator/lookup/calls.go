@@ -3,7 +3,6 @@ package lookup
 import (
 	"container/list"
 	"context"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -112,6 +111,13 @@ func (c *Calls) InFlight() int { return c.of.InFlight }
 
 // Retries returns how many tries have followed an error of a value.
 func (c *Calls) Retries() uint64 { return c.retries.Load() }
+
+// Find returns the call of a key, if the cache has one that is under way or is kept.
+func (c *Calls) Find(key []byte) *Call {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.cache.find(key, c.now)
+}
 
 // Begin begins a call of f. With a cache it returns the call of the same key instead, if that is under way or is kept.
 func (c *Calls) Begin(key []byte, f func(context.Context) (any, error)) *Call {
@@ -297,9 +303,4 @@ func (c *Calls) Close() {
 	}
 	c.mu.Unlock()
 	c.workers.Wait()
-}
-
-// Done reports whether all of the calls are done.
-func Done(calls []*Call) bool {
-	return !slices.ContainsFunc(calls, func(c *Call) bool { return !c.Done() })
 }

@@ -28,7 +28,7 @@ type Operator interface {
 	// Calls returns the operator's calls. If it returns nil, the other methods are not called.
 	Calls() *Calls
 	// Begin begins the calls that a tuple needs. It emits nothing and reports no error: Execute meets that again.
-	Begin(t tuple.Tuple) []*Call
-	// Answer passes the result of Begin to the next Execute. All of these calls are done.
-	Answer(calls []*Call)
+	Begin(t tuple.Tuple) *Ticket
+	// Answer passes a result of Begin to the next Execute, and takes it back. It is done, or nil.
+	Answer(t *Ticket)
 }

@@ -2,6 +2,7 @@ package lookup
 
 import (
 	"context"
+	"slices"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/operator"
@@ -14,22 +15,29 @@ import (
 func Step(x operator.Host, calls *Calls, typ *operator.Type, key *operator.Keying, question func(operator.Ref) func(context.Context) (any, error),
 	emit func(v operator.Ref, answer any),
 ) *operator.Part {
-	l, zero := &step{calls: calls}, typ.Make()
+	l := &step{calls: calls, typ: typ, zero: typ.Make()}
 	keyOf := func(operator.Ref) []byte { return nil }
 	if key != nil {
 		keyOf = key.Keyer().Text
 	}
 	take := func(v operator.Ref) {
-		if len(l.of) == 0 || l.beginning {
-			defer typ.Set(v, zero) // the call keeps the value: the next one is not decoded into its slices and maps
+		if len(l.of) == 0 || l.begun != nil {
+			defer typ.Set(v, l.zero) // the call or the ticket keeps the value: the next one is not decoded into its slices and maps
 		}
-		if l.beginning {
-			l.of = append(l.of, calls.Begin(keyOf(v), question(v)))
+		if t := l.begun; t != nil {
+			text := keyOf(v)
+			call := calls.Find(text)
+			if t.holds = call != nil && len(t.Calls) == 0 && t.value != nil; t.holds {
+				typ.Set(t.value, v)
+			} else if call == nil {
+				call = calls.Begin(text, question(v))
+			}
+			t.Calls = append(t.Calls, call)
 			return
 		}
 		if len(l.of) == 0 {
 			keyOf(v) // if that has panicked in Begin, it does so again, where the runtime knows the tuple
-			l.of = append(l.of, calls.Make(question(v)))
+			l.of = []*Call{calls.Make(question(v))}
 		}
 		answer, err := l.of[0].Result()
 		if l.of = l.of[1:]; err != nil {
@@ -44,12 +52,34 @@ func Step(x operator.Host, calls *Calls, typ *operator.Type, key *operator.Keyin
 	}}
 }
 
-// A step is a Lookup in one task. Each tuple is decoded twice: when its calls begin, and when it is executed.
+// A Ticket is what Begin has made of a tuple. A value that a call was given is decoded again for
+// Execute, since the call may keep it. The ticket holds any other.
+type Ticket struct {
+	Calls []*Call // several if the step reads a stream twice
+
+	value operator.Ref // nil if the step has no cache, or its type is large
+	holds bool
+}
+
+// maxHeld is the size of the largest type that tickets hold. No window bounds what is decoded.
+const maxHeld = 1 << 10
+
+// Done reports whether all calls are done. A nil ticket has none.
+func (t *Ticket) Done() bool {
+	return t == nil || !slices.ContainsFunc(t.Calls, func(c *Call) bool { return !c.Done() })
+}
+
+// A step is a Lookup in one task.
 type step struct {
 	*operator.Instance
-	calls     *Calls
-	beginning bool    // values come from Begin, and not from Execute
-	of        []*Call // of the tuple; it has several if the step reads a stream twice
+	calls *Calls
+	typ   *operator.Type
+	zero  operator.Ref
+
+	begun    *Ticket   // while values come from Begin, and not from Execute
+	answered *Ticket   // the last one
+	of       []*Call   // those of its calls that Execute has yet to take
+	spare    []*Ticket // as many as were begun at a time; see Ahead
 }
 
 var _ Operator = (*step)(nil)
@@ -58,18 +88,35 @@ var _ Operator = (*step)(nil)
 func (l *step) Calls() *Calls { return l.calls }
 
 // Begin implements Operator.
-func (l *step) Begin(t tuple.Tuple) (calls []*Call) {
-	l.beginning, l.of = true, nil
+func (l *step) Begin(t tuple.Tuple) (ticket *Ticket) {
+	if n := len(l.spare) - 1; n >= 0 {
+		ticket, l.spare = l.spare[n], l.spare[:n]
+	} else if ticket = new(Ticket); l.calls.of.CacheSize > 0 && l.typ.Size() <= maxHeld {
+		ticket.value = l.typ.Make()
+	}
+	l.begun = ticket
 	defer func() {
 		_ = recover() // of the user's decoder or key: Execute calls these again
-		calls, l.beginning, l.of = l.of, false, nil
+		l.begun = nil
 	}()
 	_ = l.Push(t)
-	return nil
+	return ticket
 }
 
 // Answer implements Operator.
-func (l *step) Answer(calls []*Call) { l.of = calls }
+func (l *step) Answer(t *Ticket) {
+	if was := l.answered; was != nil {
+		if clear(was.Calls); was.value != nil {
+			l.typ.Set(was.value, l.zero)
+		}
+		was.Calls, was.holds, l.spare = was.Calls[:0], false, append(l.spare, was)
+	}
+	if l.answered, l.of = t, nil; t != nil {
+		if l.of = t.Calls; t.holds {
+			l.Decoded(t.value)
+		}
+	}
+}
 
 // Close implements io.Closer.
 func (l *step) Close() error {

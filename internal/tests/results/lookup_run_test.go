@@ -432,3 +432,36 @@ func BenchmarkLookup(b *testing.B) {
 		})
 	}
 }
+
+// Values that the cache answers are decoded once, and their output is stored in increments.
+func TestLookupFromItsCacheUnderKills(t *testing.T) {
+	type order struct {
+		N, Price int
+		Tags     []string
+		Raw      []byte
+	}
+	made := func(i int64) order {
+		return order{N: int(i), Tags: []string{strconv.Itoa(int(i))}, Raw: fmt.Appendf(nil, "%0100d", i)}
+	}
+	n, seed := nightly.Pick(60_000, 600_000), uint64(time.Now().UnixNano())
+	t.Log("seed", seed)
+	var calls, joins atomic.Int64
+	top := stream.New("cached")
+	priced := stream.LookupBy(stream.From(top, "in", stream.Generate(int64(n), made)), "ask", func(o order) int { return o.N % 100 * (o.N % 7) },
+		func(context.Context, int) (int, error) { return int(calls.Add(1)), nil },
+		func(o order, price int) order { o.Price = price + int(joins.Add(1)); return o }, // not even this need be deterministic
+		stream.Cache(200, time.Hour))
+	out := toLookupSink(priced, "out")
+	total := toLookupSink(quoteTotal(stream.Map(priced, "quote", func(o order) quote { return quote{o.N, o.Price} })), "sum")
+	report := runLookup(t, top, faults.Kill(nightly.Pick(10, 40), seed))
+	var quotes []quote
+	for i, o := range out.values {
+		if want := made(int64(i)); len(o.Tags) != 1 || o.Tags[0] != want.Tags[0] || len(o.Raw) != 100 {
+			t.Fatalf("value %d is %+v", i, o)
+		}
+		quotes = append(quotes, quote{o.N, o.Price})
+	}
+	if checkQuotes(t, quotes, total.values, n); report.Kills == 0 {
+		t.Error("no task was killed")
+	}
+}
