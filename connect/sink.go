@@ -39,7 +39,7 @@ type Output[T, R any] interface {
 // SinkOptions are the settings of NewSink. The zero value works.
 type SinkOptions struct {
 	// Interval is the least time from one Commit of records to the next. A snapshot waits for it, but at most for
-	// a second. Default 10 ms.
+	// a second. The default follows the load: 10 ms, and a second while a source works off a backlog.
 	Interval time.Duration
 	// Timeout ends the context of a Claim or a Commit, which then is an outage. Default one minute.
 	Timeout time.Duration

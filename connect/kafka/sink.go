@@ -115,8 +115,8 @@ func (p *Producer[T]) Topic(of func(T) string) *Producer[T] {
 	return p
 }
 
-// Interval is the least time from one transaction of a task to its next. The default is 10 ms. A
-// snapshot waits for it, but at most for a second.
+// Interval is the least time from one transaction of a task to its next. A snapshot waits for it, but
+// at most for a second. The default follows the load: 10 ms, and a second while a source works off a backlog.
 func (p *Producer[T]) Interval(d time.Duration) *Producer[T] {
 	p.interval = d
 	return p

@@ -48,8 +48,7 @@ func (j job) orders() (topology.Topology, error) {
 		}))
 	case "kafka":
 		in := stream.From(t, "orders", kafka.Source(config, orders, j.Input)).Parallel(j.Parallel)
-		// It commits once a second, as Flink's job does. The broker shares the cores, and pays for each commit.
-		sink := kafka.Sink(config, format.JSON[retail.Revenue](), j.Output).Interval(time.Second)
+		sink := kafka.Sink(config, format.JSON[retail.Revenue](), j.Output)
 		stream.To(sum(in), "out", sink.Key(func(r retail.Revenue) string { return r.Shop }))
 	case "relay":
 		in := stream.From(t, "orders", kafka.Source(config, orders, j.Input)).Parallel(j.Parallel)

@@ -19,17 +19,20 @@ const maxPending = 16 << 20
 // so a commit for each would ignore the interval.
 const longestHold = time.Second
 
+const defaultInterval = 10 * time.Millisecond
+
 // A committer commits the records of a Writer. While one commit is under way the next one gathers, so
 // a slow outside gets larger transactions and not a longer queue. Without wake it has no goroutine,
 // and wait commits.
 type committer struct {
-	of      *Writer // of which it reads only what Claim has left
-	ctx     context.Context
-	stop    context.CancelFunc
-	wake    func()
-	running sync.WaitGroup
-	more    chan struct{} // has a token when records have come, or a snapshot waits
-	less    chan struct{} // has one when a commit has begun or ended
+	of       *Writer // of which it reads only what Claim has left
+	topology string
+	ctx      context.Context
+	stop     context.CancelFunc
+	wake     func()
+	running  sync.WaitGroup
+	more     chan struct{} // has a token when records have come, or a snapshot waits
+	less     chan struct{} // has one when a commit has begun or ended
 
 	written Position // only commit uses it
 
@@ -52,7 +55,7 @@ type piece struct {
 }
 
 func newCommitter(ctx context.Context, w *Writer, wake func()) *committer {
-	c := &committer{of: w, wake: wake, written: Position{w.At.IDs.Clone(), maps.Clone(w.At.Sums)}, outside: w.At.IDs,
+	c := &committer{of: w, topology: w.task.Topology, wake: wake, written: Position{w.At.IDs.Clone(), maps.Clone(w.At.Sums)}, outside: w.At.IDs,
 		more: make(chan struct{}, 1), less: make(chan struct{}, 1)}
 	if c.ctx, c.stop = context.WithCancel(ctx); wake != nil {
 		c.running.Go(c.run)
@@ -125,12 +128,9 @@ func (c *committer) run() {
 	for {
 		c.mu.Lock()
 		failed, some, now := c.err != nil, len(c.pieces) > 0, c.full()
-		interval := c.of.opt.Interval
-		if c.committed < c.urgent {
-			interval = min(interval, longestHold)
-		}
+		urgent := c.committed < c.urgent
 		c.mu.Unlock()
-		pause := interval - time.Since(last)
+		pause := c.pause(time.Since(last), urgent)
 		switch {
 		case failed:
 			return
@@ -147,6 +147,19 @@ func (c *committer) run() {
 		case <-c.ctx.Done():
 			return
 		}
+	}
+}
+
+// pause returns how long a commit that is not full waits, so long after the last one has begun. Without an
+// Interval it follows the load: while the job has a backlog, commits would only take time from that (ADR 0091).
+func (c *committer) pause(since time.Duration, urgent bool) time.Duration {
+	switch interval := c.of.opt.Interval; {
+	case interval == 0:
+		return max(defaultInterval-since, min(longestHold-since, gather.Backlog(c.topology)))
+	case urgent:
+		return min(interval, longestHold) - since
+	default:
+		return interval - since
 	}
 }
 

@@ -93,7 +93,7 @@ func (w *Writer) Verify(s bolt.Strategy) error {
 
 // Prepare implements bolt.Preparer.
 func (w *Writer) Prepare(ctx bolt.Context) error {
-	w.opt.Interval, w.opt.Timeout = cmp.Or(w.opt.Interval, 10*time.Millisecond), cmp.Or(w.opt.Timeout, time.Minute)
+	w.opt.Timeout = cmp.Or(w.opt.Timeout, time.Minute)
 	w.opt.MaxRecords = cmp.Or(w.opt.MaxRecords, 1<<16)
 	if w.Attach(ctx, "connect", w); w.opt.AtLeastOnce {
 		w.Void()

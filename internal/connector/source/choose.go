@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/internal/connector/localrun"
 	"github.com/askback/askback/internal/connector/source/position"
 	"github.com/askback/askback/internal/connector/source/reading"
@@ -85,6 +86,9 @@ func (r *reader) turn(p *partition) error {
 			return err
 		}
 		r.recordTurn(p, n, exceeded)
+		if r.wake != nil && r.backlog.took(n, r.task.Now(), r.done, r.lag.Load()) {
+			gather.ReportBacklog(r.self.Topology, 3*backlogEvery)
+		}
 		r.tidy(p)
 	case b.err == io.EOF:
 		if err := r.recordEnded(p); err != nil {

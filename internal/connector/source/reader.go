@@ -52,6 +52,7 @@ type reader struct {
 	freeAt   time.Duration // when the lister began
 	line     line
 	reviewAt time.Duration
+	backlog  backlogGauge
 
 	reports, releases teller
 }

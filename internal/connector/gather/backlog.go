@@ -1,0 +1,30 @@
+package gather
+
+import (
+	"maps"
+	"sync"
+	"time"
+)
+
+// backlogs has the topologies with a source in this process that works off a backlog, and until when
+// that counts. It only sets the pace of commits, so it is in no log (ADR 0091).
+var backlogs = struct {
+	sync.Mutex
+	until map[string]time.Time
+}{until: map[string]time.Time{}}
+
+// ReportBacklog tells the sinks of a topology in this process that it is far behind its input, for some time from now on.
+func ReportBacklog(topology string, lasts time.Duration) {
+	backlogs.Lock()
+	defer backlogs.Unlock()
+	now := time.Now()
+	maps.DeleteFunc(backlogs.until, func(_ string, until time.Time) bool { return until.Before(now) })
+	backlogs.until[topology] = now.Add(lasts)
+}
+
+// Backlog returns for how long the last report still counts; 0 if none does.
+func Backlog(topology string) time.Duration {
+	backlogs.Lock()
+	defer backlogs.Unlock()
+	return max(0, time.Until(backlogs.until[topology]))
+}
