@@ -62,12 +62,16 @@ func backlog(ch *topology.Channel) int {
 }
 
 // frameSize returns the length at which a channel's frames are full. A source overshoots its backlog by a frame, so that is
-// to hold no more items.
+// to hold no more items. Where loop.shorten ends frames by their items, this only bounds one whose items have suddenly shrunk.
 func (cfg *Config) frameSize(ch *topology.Channel) int {
-	if items := backlog(ch); items > 0 {
-		return min(cfg.FrameSize, items)
+	items := backlog(ch)
+	if items == 0 {
+		return cfg.FrameSize
 	}
-	return cfg.FrameSize
+	if cfg.Stopwatch != nil && cfg.Plan.Strategy.KeepsIDs() {
+		items *= 8
+	}
+	return min(cfg.FrameSize, items)
 }
 
 // accepted implements recovery.Config.Accepted. An idle input is active from now on, and not only from its turn: until its
