@@ -87,11 +87,11 @@ func (f *jsonFormat[T]) NewDecoder() (Decoder[T], error) {
 }
 
 func (*jsonFormat[T]) NewEncoder() (Encoder[T], error) {
-	e, err := newJSONWriter(reflect.TypeFor[T]())
+	write, err := jsonWriteOf(reflect.TypeFor[T]())
 	if err != nil {
 		return nil, err
 	}
-	return &jsonEncoder[T]{e}, nil
+	return &jsonEncoder[T]{write}, nil
 }
 
 // A splitter is what a generic decoder embeds in place of its core, whose other methods would be
@@ -111,12 +111,12 @@ func (d *jsonDecoder[T]) Decode(ctx context.Context, record []byte, v *T) error 
 }
 
 type jsonEncoder[T any] struct {
-	core *jsonWriter
+	write func(dst []byte, v any) (out []byte, plain bool, err error)
 }
 
 func (e *jsonEncoder[T]) Append(ctx context.Context, dst []byte, v *T) ([]byte, error) {
-	out, err := e.core.append(dst, v)
-	if !e.core.wasPlain {
+	out, plain, err := e.write(dst, v)
+	if !plain {
 		jsonCheckWritten(ctx, out[len(dst):])
 	}
 	return out, err
@@ -141,6 +141,14 @@ func (f jsonOptions) newReader(t reflect.Type) (*jsonReader, error) {
 		d.plain = plainReader{plainRoot: plainRoot{shape: jsonReading.plain(t, nil)}, strict: f.strict, maxDepth: f.maxDepth}
 	}
 	return d, nil
+}
+
+// jsonWriteOf keeps the writer's type from generic code, which would compile the generic types within it again.
+//
+//go:noinline
+func jsonWriteOf(t reflect.Type) (func([]byte, any) ([]byte, bool, error), error) {
+	e, err := newJSONWriter(t)
+	return e.append, err
 }
 
 func newJSONWriter(t reflect.Type) (*jsonWriter, error) {
@@ -281,30 +289,27 @@ func jsonAbsent(text []byte, into any) error {
 
 type jsonWriter struct {
 	plain    plainRoot
-	wasPlain bool // the last value
 	out      bytes.Buffer
 	standard *json.Encoder
 	fast     *fast.Encoder // nil for a type that is left to encoding/json
 }
 
-func (e *jsonWriter) append(dst []byte, v any) ([]byte, error) {
-	if e.wasPlain = false; e.plain.tries() {
+func (e *jsonWriter) append(dst []byte, v any) (_ []byte, plain bool, err error) {
+	if e.plain.tries() {
 		if out := e.plain.shape.write(dst, reflect.ValueOf(v).UnsafePointer()); e.plain.took(out != nil) {
-			e.wasPlain = true
-			return out, nil
+			return out, true, nil
 		}
 	}
 	e.out = *bytes.NewBuffer(dst)
-	var err error
 	if e.fast == nil || !e.quickly(v) {
 		err = e.standard.Encode(v)
 	}
 	out := e.out.Bytes()
 	e.out = bytes.Buffer{}
 	if err != nil {
-		return dst, fmt.Errorf("write as JSON: %s%w", jsonUnwritable(reflect.ValueOf(v)), err)
+		return dst, false, fmt.Errorf("write as JSON: %s%w", jsonUnwritable(reflect.ValueOf(v)), err)
 	}
-	return out[:len(out)-1], nil // without the line feed
+	return out[:len(out)-1], false, nil // without the line feed
 }
 
 // quickly reports whether the fast library has written the value. If not, it has written nothing.

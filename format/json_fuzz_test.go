@@ -245,10 +245,11 @@ func jsonComparisons(t testing.TB) []func(*testing.T, []byte) {
 func jsonCompare[T any](t testing.TB, fast bool) func(*testing.T, []byte) {
 	ctx := context.Background()
 	lax, strict := jsonDecoderOf[T](t, JSONMaxDepth(10_000)), jsonDecoderOf[T](t, JSONMaxDepth(10_000), JSONKnownFields())
-	encoder, err := JSON[T]().NewEncoder()
+	writer, err := newJSONWriter(reflect.TypeFor[T]())
 	if err != nil || lax.core.fast != fast {
 		t.Fatalf("%T: fast is %v, error %v", lax, lax.core.fast, err)
 	}
+	encoder := &jsonEncoder[T]{writer.append}
 	return func(t *testing.T, record []byte) {
 		text := bytes.TrimPrefix(record, []byte(jsonMark))
 		valid := json.Valid(text) && strings.TrimSpace(string(text)) != "null"
@@ -273,7 +274,7 @@ func jsonCompare[T any](t testing.TB, fast bool) func(*testing.T, []byte) {
 			out := json.NewEncoder(&buf)
 			out.SetEscapeHTML(false)
 			failed := out.Encode(&want)
-			encoder.(*jsonEncoder[T]).core.plain.debt = 0
+			writer.plain.debt = 0
 			written, err := encoder.Append(ctx, []byte("x"), &want)
 			if (err == nil) != (failed == nil) || err == nil && string(written)+"\n" != "x"+buf.String() {
 				t.Errorf("%q as %T is written\n  as %q, %v\nwant %q, %v", record, got, written, err, &buf, failed)

@@ -48,9 +48,9 @@ type plainSlice struct {
 func (w jsonWay) plain(t reflect.Type, outer []reflect.Type) *plainShape {
 	s := &plainShape{kind: t.Kind(), typ: t, size: t.Size()}
 	switch {
-	case t == reflect.TypeFor[time.Time]():
+	case t == reflect.TypeOf(time.Time{}):
 		s.kind = plainTime
-	case w.method(t) != "" || t == reflect.TypeFor[json.Number]() || slices.Contains(outer, t):
+	case w.method(t) != "" || t == reflect.TypeOf(json.Number("")) || slices.Contains(outer, t):
 		return nil
 	case s.kind == reflect.Pointer, s.kind == reflect.Slice && t.Elem().Kind() != reflect.Uint8:
 		if s.elem = w.plain(t.Elem(), append(outer, t)); s.elem == nil {
@@ -72,15 +72,21 @@ func (w jsonWay) plain(t reflect.Type, outer []reflect.Type) *plainShape {
 
 // addFields adds those of a struct at an offset, and reports whether all are plain.
 func (w jsonWay) addFields(s *plainShape, t reflect.Type, offset uintptr, outer []reflect.Type) bool {
-	return !slices.ContainsFunc(jsonFields(t), func(f reflect.StructField) bool {
+	for _, f := range jsonFields(t) {
 		if f.Anonymous {
-			return !w.addFields(s, f.Type, offset+f.Offset, outer)
+			if !w.addFields(s, f.Type, offset+f.Offset, outer) {
+				return false
+			}
+			continue
 		}
 		name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
 		of := w.plain(f.Type, outer)
+		if of == nil || w == jsonWriting && strings.Contains(options, "omitzero") {
+			return false
+		}
 		s.fields = append(s.fields, plainField{of, `"` + cmp.Or(name, f.Name) + `":`, offset + f.Offset, strings.Contains(options, "omitempty")})
-		return of == nil || w == jsonWriting && strings.Contains(options, "omitzero")
-	})
+	}
+	return true
 }
 
 // A plainRoot decides which records are tried. Where few are plain, the tries would only add to the time.

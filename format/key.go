@@ -10,4 +10,7 @@ type KeyEncoder[T any] interface {
 
 func (f funcs[T]) AppendKey(dst []byte, v *T) ([]byte, error) { return f.encode(dst, *v) }
 
-func (e *jsonEncoder[T]) AppendKey(dst []byte, v *T) ([]byte, error) { return e.core.append(dst, v) }
+func (e *jsonEncoder[T]) AppendKey(dst []byte, v *T) ([]byte, error) {
+	out, _, err := e.write(dst, v)
+	return out, err
+}

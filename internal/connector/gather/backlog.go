@@ -1,7 +1,6 @@
 package gather
 
 import (
-	"maps"
 	"sync"
 	"time"
 )
@@ -18,7 +17,11 @@ func ReportBacklog(topology string, lasts time.Duration) {
 	backlogs.Lock()
 	defer backlogs.Unlock()
 	now := time.Now()
-	maps.DeleteFunc(backlogs.until, func(_ string, until time.Time) bool { return until.Before(now) })
+	for other, until := range backlogs.until {
+		if until.Before(now) {
+			delete(backlogs.until, other)
+		}
+	}
 	backlogs.until[topology] = now.Add(lasts)
 }
 
