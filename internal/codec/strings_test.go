@@ -21,7 +21,7 @@ func TestStringsThatComeAgainNeedNoMemory(t *testing.T) {
 			t.Fatalf("got %q, want %q", got, want)
 		}
 	}
-	if b := []byte("web"); unsafe.StringData(c.Of(b)) != unsafe.StringData(c.Of(b)) {
+	if first := c.Of([]byte("web")); unsafe.StringData(first) != unsafe.StringData(c.Of([]byte("web"))) {
 		t.Error("the string was made twice")
 	}
 }
