@@ -12,7 +12,7 @@ import (
 	"github.com/askback/askback/internal/codec"
 )
 
-// A plainReader reads plain records into zero values. Its methods take the index at which a value
+// A plainReader reads plain records. Its methods take the index at which a value
 // begins, and return where it ends; 0 if it is not plain. A value without a shape is only checked.
 type plainReader struct {
 	plainRoot
@@ -31,6 +31,7 @@ func (d *plainReader) read(text []byte, into reflect.Value) bool {
 		return false
 	}
 	d.text, d.depth, d.matched = text, 0, false
+	into.Elem().SetZero() // a caller that has not would get slices beyond their memory
 	end := d.value(0, d.shape, into.UnsafePointer())
 	if d.text = nil; d.took(end > 0 && d.matched && jsonSpace(text, end) == len(text)) {
 		return true

@@ -78,3 +78,14 @@ func TestJSONAgreesOnDamagedPlainRecords(t *testing.T) {
 		}
 	}
 }
+
+func TestPlainReaderKeepsNothingOfAUsedValue(t *testing.T) {
+	type record struct {
+		B bool
+		L []int64
+	}
+	v := record{true, []int64{1, 2, 3}}
+	if err := jsonDecoderOf[record](t).Decode(t.Context(), []byte(`{"B":false,"L":[]}`), &v); err != nil || v.B || len(v.L) > 0 {
+		t.Errorf("got %+v, %v", v, err)
+	}
+}

@@ -54,6 +54,7 @@ var printed = map[string]any{
 	"askback bench connectors": bench.Connectors{},
 	"askback bench life":       bench.Life{},
 	"askback bench state":      bench.State{},
+	"askback bench jobs":       bench.Jobs{},
 	"askback bench tables":     bench.Tables{},
 
 	"askback tap": nil, // it is written by hand: package client lists it

@@ -14,6 +14,7 @@ import (
 
 	"github.com/askback/askback/connect/files"
 	"github.com/askback/askback/format"
+	"github.com/askback/askback/internal/bench/retail"
 	"github.com/askback/askback/state/disk"
 	"github.com/askback/askback/stream"
 )
@@ -24,17 +25,10 @@ const (
 	wholeLoop = "whole-loop"
 )
 
-// A purchase is an order as the whole jobs read it.
-type purchase struct {
-	ID      string    `json:"id"`
-	At      time.Time `json:"at"`
-	Shop    string    `json:"shop"`
-	Country string    `json:"country"`
-	Cents   int64     `json:"cents"`
-	Tags    []string  `json:"tags"`
-}
-
-type purchases = stream.Stream[purchase]
+type (
+	purchase  = retail.Purchase
+	purchases = stream.Stream[purchase]
+)
 
 // writePurchases writes n orders to two files. About one in twenty repeats an id.
 func writePurchases(dir string, n int) error {

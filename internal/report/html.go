@@ -44,7 +44,7 @@ func (r *Report) WriteHTML(w io.Writer) error {
 		Data                                 template.JS
 		Style                                template.CSS
 		Icon                                 template.HTML
-	}{r, r.title(), r.heading(), r.faultHeading(), r.footer(), r.costs(all), r.faults(all), r.Comparisons(), r.notes(), template.JS(data), template.CSS(look.Style), template.HTML(look.Icon)})
+	}{r, r.title(), r.heading(), r.faultHeading(), r.footer(), r.costs(all), r.faults(all), r.comparisons(), r.notes(), template.JS(data), template.CSS(look.Style), template.HTML(look.Icon)})
 }
 
 // title returns the title of the page.

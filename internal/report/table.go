@@ -32,7 +32,7 @@ func Print(p *rig.Page, r *Report) {
 		p.Line("%s:\n", r.faultHeading())
 		p.Table(rows)
 	}
-	for _, line := range append(r.notes(), r.Comparisons()...) {
+	for _, line := range append(r.notes(), r.comparisons()...) {
 		p.Line("%s", line)
 	}
 	p.Line("%s", r.footer())
@@ -179,22 +179,89 @@ func (r *Run) outcome() (lost, twice string) {
 	return "?", "?"
 }
 
-// Comparisons returns lines that compare backtrack with the other runs of a report.
-func (r *Report) Comparisons() (lines []string) {
+// A Claim is one of the project's own, held against a report.
+type Claim struct {
+	What  string
+	Value float64
+	Must  float64
+	Goal  float64 // 0: none
+	Most  bool    // the value must be at most Must, not at least
+}
+
+// Reached reports whether the claim holds.
+func (c Claim) Reached() bool {
+	if c.Most {
+		return c.Value <= c.Must
+	}
+	return c.Value >= c.Must
+}
+
+// String returns the claim with its value and whether it holds.
+func (c Claim) String() string {
+	verdict, sign := "reached", "≥"
+	if c.Most {
+		sign = "≤"
+	}
+	switch {
+	case !c.Reached():
+		verdict = "FALLS SHORT"
+	case c.Goal > 0 && c.Value < c.Goal:
+		verdict = "reached, not the goal of " + number(c.Goal)
+	}
+	return fmt.Sprintf("%s: %s, must be %s %s: %s", c.What, number(c.Value), sign, number(c.Must), verdict)
+}
+
+// Claims holds a report against what the project claims of it.
+func (r *Report) Claims() (claims []Claim) {
 	b := r.summary("backtrack")
 	if b.Throughput == 0 {
 		return nil
 	}
-	add := func(what string, value float64) { lines = append(lines, what+": "+number(value)) }
+	if r.Settings.Rate == 0 && (r.Settings.Workload == "wordcount" || r.Settings.Workload == "relay") {
+		ratio := func(other string, must, goal float64) {
+			if o := r.summary(other); o.Throughput > 0 {
+				claims = append(claims, Claim{What: "backtrack ÷ " + other + ", throughput", Value: b.Throughput / o.Throughput, Must: must, Goal: goal})
+			}
+		}
+		ratio("none", 0.90, 0.95)
+		ratio("ack", 20, 0)
+		ratio("acker", 3, 5)
+		ratio("barrier", 0.9, 1)
+		if b.Messages != nil {
+			claims = append(claims, Claim{What: "data ÷ all NATS messages of backtrack", Value: b.Messages.Share(), Must: 0.9, Goal: 0.97})
+		}
+	}
 	for _, s := range r.Summaries() {
-		if r.Settings.Rate == 0 && s.Throughput > 0 && s.Key() != b.Key() {
-			add("backtrack ÷ "+s.Key()+", throughput", b.Throughput/s.Throughput)
+		system, _, _ := strings.Cut(s.System, " ")
+		c := Claim{What: "backtrack ÷ " + s.Key() + ", throughput", Value: b.Throughput / s.Throughput}
+		switch system + " " + s.Name {
+		case "storm acked":
+			c.Must, c.Goal = 10, 30
+		case "flink unchained":
+			c.Must, c.Goal = 3, 10
+		case "flink chained":
+			c.Must, c.Goal = 2, 5
+		}
+		if c.Must > 0 && s.Throughput > 0 && r.Settings.Workload == "wordcount" && r.Settings.Rate == 0 {
+			claims = append(claims, c)
 		}
 	}
 	kind, _, _ := strings.Cut(r.Settings.Fault, "@")
 	if o := r.summary("barrier"); kind == "task" && o.Recovery != nil && o.Recovery.Regained != nil && b.Recovery != nil && b.Recovery.Regained != nil {
 		// Less than the 10 ms between two samples cannot be measured.
-		add("barrier ÷ backtrack, time until output is back at its rate", *o.Recovery.Regained/max(10, *b.Recovery.Regained))
+		claims = append(claims, Claim{What: "barrier ÷ backtrack, time until output is back at its rate", Value: *o.Recovery.Regained / max(10, *b.Recovery.Regained), Must: 5, Goal: 20})
+	}
+	if kind == "freeze-sink" && b.Recovery != nil && b.Outcome != nil {
+		claims = append(claims, Claim{What: "backtrack, sent again while the sink was frozen", Value: float64(b.Recovery.Resent), Most: true})
+		claims = append(claims, Claim{What: "backtrack, duplicated while the sink was frozen", Value: float64(b.Outcome.Duplicated), Most: true})
+	}
+	return claims
+}
+
+// comparisons returns the figures of the claims, without the project's aims.
+func (r *Report) comparisons() (lines []string) {
+	for _, c := range r.Claims() {
+		lines = append(lines, c.What+": "+number(c.Value))
 	}
 	return lines
 }

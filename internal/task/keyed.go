@@ -87,6 +87,9 @@ func needsOf(snapshot []byte) (changelog.Needs, bool) {
 // beginKeyed puts the state on disk, if the operator has declared that.
 func (d *snapshots) beginKeyed(h *checkpoint.History) error {
 	d.writer, d.chain = h.Writer, len(h.Chain)
+	for i := 1; i < len(h.Chain); i++ {
+		d.added += len(h.Chain[i])
+	}
 	d.fileEnv, _ = d.env.(FileEnv)
 	switch op := d.cfg.Task.Operator; {
 	case op.Disk == nil || d.fileEnv == nil:

@@ -154,6 +154,8 @@ func (c *committer) run() {
 // Interval it follows the load: while the job has a backlog, commits would only take time from that (ADR 0091).
 func (c *committer) pause(since time.Duration, urgent bool) time.Duration {
 	switch interval := c.of.opt.Interval; {
+	case interval == 0 && urgent: // the task upstream may wait for that snapshot
+		return defaultInterval - since
 	case interval == 0:
 		return max(defaultInterval-since, min(longestHold-since, gather.Backlog(c.topology)))
 	case urgent:

@@ -14,7 +14,7 @@ func TestCommitsWaitWhileTheJobHasABacklog(t *testing.T) {
 		check := func(what, topology string, interval, since, want time.Duration) {
 			t.Helper()
 			c := &committer{of: &Writer{opt: Options{Interval: interval}}, topology: topology}
-			if got := max(0, c.pause(since, true)); got != want {
+			if got := max(0, c.pause(since, what == "a snapshot waits")); got != want {
 				t.Errorf("%s: a pause of %v, want %v", what, got, want)
 			}
 		}
@@ -22,6 +22,7 @@ func TestCommitsWaitWhileTheJobHasABacklog(t *testing.T) {
 		gather.ReportBacklog("behind", 300*ms)
 		check("until the report ends", "behind", 0, 4*ms, 300*ms)
 		check("at most a second", "behind", 0, 900*ms, 100*ms)
+		check("a snapshot waits", "behind", 0, 4*ms, 6*ms)
 		check("another job", "other", 0, 4*ms, 6*ms)
 		check("an Interval holds", "behind", 10*ms, 4*ms, 6*ms)
 		time.Sleep(300 * ms)
