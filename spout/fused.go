@@ -2,7 +2,6 @@ package spout
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -106,12 +105,14 @@ func (x *fused) Next(ctx context.Context, out Emitter) error {
 	if x.problems != nil {
 		return x.misuse()
 	}
-	if x.err != nil {
-		return x.err
+	if x.err == nil {
+		x.ctx, x.out = ctx, out
+		if err := x.from.Next(ctx, &x.in); x.err == nil {
+			return err
+		}
+		x.err = &contract.StepError{Err: x.err}
 	}
-	x.ctx, x.out = ctx, out
-	err := x.from.Next(ctx, &x.in)
-	return cmp.Or(x.err, err)
+	return x.err
 }
 
 func (x *fused) misuse() error {

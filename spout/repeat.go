@@ -8,6 +8,7 @@ import (
 	"io"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/operator/contract"
 )
 
 // Repeat is a source that reads another one n times over. N below 1 counts as 1.
@@ -34,7 +35,7 @@ func (r *repeated) Open(ctx bolt.Context) error {
 func (r *repeated) Next(ctx context.Context, out Emitter) error {
 	for {
 		err := r.Spout.Next(ctx, out)
-		if !errors.Is(err, io.EOF) || r.pass+1 >= r.passes {
+		if !errors.Is(err, io.EOF) || r.pass+1 >= r.passes || contract.OfStep(err) || bolt.IsOutage(err) || bolt.IsPermanent(err) {
 			return err
 		}
 		if err := r.Spout.Seek(r.start); err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/source/reading"
+	"github.com/askback/askback/internal/operator/contract"
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/internal/stored/meaning"
 	"github.com/askback/askback/spout"
@@ -82,7 +83,7 @@ func (r *reader) Next(ctx context.Context, out spout.Emitter) error {
 		}
 	}
 	if r.err != nil {
-		return r.err
+		return &contract.StepError{Err: r.err}
 	}
 	return err
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/askback/askback/internal/connector/source/position"
 	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/operator/contract"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/topology"
@@ -104,7 +105,10 @@ func (d *source) poll() bool {
 	for n := range d.calls {
 		err := d.op.spout.Next(d.ctx, d.outputs.main)
 		switch {
-		case errors.Is(err, io.EOF):
+		case err == nil:
+			err = d.outputs.err
+		case contract.OfStep(err), bolt.IsPermanent(err):
+		case errors.Is(err, io.EOF) && !bolt.IsOutage(err):
 			if d.tracker != nil {
 				d.tracker.Pending().InputEnded()
 				d.consumed()
@@ -125,8 +129,6 @@ func (d *source) poll() bool {
 			d.pause(n > 0)
 			d.consumed()
 			return n > 0
-		case err == nil:
-			err = d.outputs.err
 		}
 		if err != nil {
 			d.failCall("next", err)
