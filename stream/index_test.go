@@ -43,6 +43,9 @@ var indexedSteps = map[string]func(j *indexedJob, k byUser){
 	"deduplicate": func(j *indexedJob, k byUser) { noted(j, k.Deduplicate("it", j.span)) },
 	"sort":        func(j *indexedJob, k byUser) { noted(j, k.Sort("it").DropLate()) },
 	"join":        func(j *indexedJob, k byUser) { noted(j, Join(k, k, Between(-j.span/4, j.span)).DropLate().Full("it")) },
+	"window join": func(j *indexedJob, k byUser) {
+		noted(j, Join(k, k, SameWindow(j.span)).DropLate().Inner("it"))
+	},
 	"enrich": func(j *indexedJob, k byUser) {
 		noted(j, Enrich(k, k).Expire(j.span).DeleteWhen(func(h hit) bool { return h.Bytes%7 == 0 }).DropLate().Left("it"))
 	},
@@ -219,6 +222,23 @@ func TestIndexChangesNoResult(t *testing.T) {
 	}
 }
 
+// The values of a key are found in the same order, wherever the index is.
+func TestFindInAJoin(t *testing.T) {
+	var found [2][]string
+	for large := range found {
+		j := indexedJob{kind: "window join", span: time.Second, large: large}
+		j.restart(t)
+		for i, millis := range []int{2500, 900, 2100, 100, 300, 2200} {
+			j.push(i, 7, millis)
+			j.push(i, 8, millis)
+		}
+		must.Do(t, j.Find("it", []byte{7}, func(e *operator.Entry) { found[large] = append(found[large], fmt.Sprint(e.Table, e.Value)) }))
+	}
+	if len(found[0]) != 6 || !slices.Equal(found[0], found[1]) {
+		t.Errorf("found %q, and with a stored index %q", found[0], found[1])
+	}
+}
+
 // A restored task reads a few entries, however many it has. On disk each of them is counted.
 func TestRestoredTaskScansNothing(t *testing.T) {
 	const users = 3000
@@ -245,7 +265,7 @@ func TestIndexFollowsADeploy(t *testing.T) {
 	const seed = 1
 	shorten := func(j *indexedJob) { j.span /= 2 }
 	rekey := func(j *indexedJob) { j.key = func(h hit) uint64 { return h.User + 1000 } }
-	for kind, change := range map[string]func(*indexedJob){"expiry": shorten, "deduplicate": shorten, "process": shorten, "join": rekey, "enrich": rekey} {
+	for kind, change := range map[string]func(*indexedJob){"expiry": shorten, "deduplicate": shorten, "process": shorten, "join": rekey, "window join": rekey, "enrich": rekey} {
 		jobs := []*indexedJob{{kind: kind, span: 2 * time.Second}, {kind: kind, span: 2 * time.Second, large: 1}}
 		for _, j := range jobs {
 			j.play(t, seed, func() { change(j); j.restart(t) })

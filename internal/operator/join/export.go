@@ -28,6 +28,11 @@ func (s *side) table() operator.Table {
 	}
 	if !s.index.runless {
 		t.Find = func(key []byte, yield func(operator.Row)) {
+			if s.panes != nil {
+				for _, m := range s.panes.of(key, s.number) {
+					yield(values.ByID(m.Number))
+				}
+			}
 			s.runs.Each(s.runs.Of(key)[s.number], math.MinInt64, timeline.End, func(m mark) bool {
 				yield(values.ByID(m.Number))
 				return true
@@ -35,6 +40,7 @@ func (s *side) table() operator.Table {
 		}
 	}
 	t.Import = func(_ []byte, h operator.Ref, notes []int64) {
+		s.leavePanes()
 		id, again := ids.Find(notes[0])
 		if !again {
 			id = timeline.Item{At: notes[0], Number: s.nextID()}

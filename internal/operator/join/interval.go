@@ -34,7 +34,10 @@ func partOf(l, r *interval) *operator.Part {
 			r.close(end)
 		},
 		Advance: func(now int64) {
-			l.progress(now)
+			if l.progress(now); l.panes != nil {
+				l.panes.drop(l.of(l.Now), [2]*side{l.side, r.side})
+				return
+			}
 			l.advance()
 			r.advance()
 		},
@@ -49,12 +52,18 @@ func newIntervals(x operator.Host, left, right Input, b Bounds, emit Emitter) (*
 	l.other, r.other = r.side, l.side
 	l.indexed()
 	r.indexed()
+	j.find = func() {
+		l.placeAll()
+		r.placeAll()
+	}
 	j.restore = func() {
-		if !l.loaded() || !r.loaded() {
-			j.runs.Clear()
-			l.find()
-			r.find()
+		if l.loaded() && r.loaded() {
+			return
 		}
+		if j.runs.Clear(); size > 0 && !left.Outer && !right.Outer && j.runs.Small() {
+			j.panes = &panes{byDay: map[int64]*pane{}}
+		}
+		j.find()
 	}
 	return l, r
 }
@@ -95,6 +104,10 @@ func (i *interval) take(v operator.Ref) {
 		if i.Outer {
 			i.emit(v, nil, i.pairTime(at, last))
 		}
+		return
+	}
+	if i.panes != nil {
+		i.meet(key, v, at, last)
 		return
 	}
 	paired := false
@@ -149,11 +162,15 @@ func (i *interval) dayOf(m mark) int64 {
 	return i.of(last)
 }
 
-// find finds the runs of a restored task. The values come in the order in which they were put there, so runs and agenda are as they were.
-func (i *interval) find() {
+// placeAll finds the runs of a restored task. The values come in the order in which they were put there, so runs and agenda are as they were.
+func (i *interval) placeAll() {
 	for id, h := range i.all {
-		m := i.markOf(id, h)
-		i.place(i.keyer.Text(h), m, i.dayOf(m))
+		if m, key := i.markOf(id, h), i.keyer.Text(h); i.panes == nil {
+			i.place(key, m, i.dayOf(m))
+		} else {
+			w, ends := i.panes.ends(i.dayOf(m), key)
+			w.add(&ends[i.number], i.number, m)
+		}
 	}
 }
 

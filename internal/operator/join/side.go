@@ -49,7 +49,9 @@ func Storable[T any]() error {
 type joining struct {
 	x operator.Host
 	operator.Clock
-	runs *timeline.Index
+	runs  *timeline.Index
+	panes *panes // if not nil, they have all values, and the index is empty
+	find  func() // puts all values into one of the two
 
 	ready   bool   // a restored task has its runs
 	restore func() // sees to that

@@ -81,6 +81,9 @@ func (x *Index) Import() {
 	}
 }
 
+// Small reports whether the index is outside the snapshots, and would stay there with one more item.
+func (x *Index) Small() bool { return x.task != nil && x.task.Len() < x.from }
+
 // grow comes before an addition. It ends all pointers into the maps.
 func (x *Index) grow() {
 	if x.wait--; x.wait < 0 {
