@@ -98,6 +98,12 @@ func (r *FormReader) scanFields(payload []byte, at int, v unsafe.Pointer) int {
 	for i := range r.steps {
 		s := &r.steps[i]
 		p := unsafe.Add(v, s.offset)
+		if at+9 <= len(payload) {
+			if size := scanPlain(s.kind, payload[at:], p); size > 0 {
+				at += size
+				continue
+			}
+		}
 		if s.list && at < len(payload) {
 			if rest, ok := r.strings.readList(payload[at:], p); ok {
 				at = len(payload) - len(rest)
@@ -116,6 +122,34 @@ func (r *FormReader) scanFields(payload []byte, at int, v unsafe.Pointer) int {
 		at = end
 	}
 	return at
+}
+
+// scanPlain reads the commonest fields, from nine bytes or more, and returns their size; 0 for any other.
+func scanPlain(k kind, src []byte, p unsafe.Pointer) int {
+	v := (*[9]byte)(src)
+	switch k {
+	case kindInt64, kindUint64:
+		if v[0] == wire.Uint64 && v[1] < 0x80 {
+			*(*uint64)(p) = binary.BigEndian.Uint64(v[1:])
+			return 9
+		}
+		if word, ok := wire.GetUint32((*[8]byte)(v[:])); ok {
+			*(*uint64)(p) = word
+			return int(wire.Width[v[0]])
+		}
+	case kindBytes, kindExactBytes:
+		from, size := 1, int(v[0]-wire.FixStr)
+		if v[0] == wire.Str8 {
+			from, size = 2, int(v[1])
+		} else if size >= 32 {
+			return 0
+		}
+		if from+size <= len(src) {
+			*(*[]byte)(p) = view(src[from : from+size])
+			return from + size
+		}
+	}
+	return 0
 }
 
 func (r *FormReader) scanWords(payload []byte, values unsafe.Pointer, ends []uint32) int {
