@@ -24,9 +24,10 @@ func nexmarkWorkloads() (all []*Workload) {
 	add := func(name, about string, build func(s *Spec, restores bool) (*job, error)) {
 		all = append(all, &Workload{Name: "nexmark-" + name, About: "Nexmark's events: " + about, Unit: "events", build: build, optimistic: true})
 	}
-	add("q0", "bids passed on", nexmarkQuery(discarded(queries.Q0), nil))
-	add("q1", "bids with the price in another currency", nexmarkQuery(discarded(queries.Q1), nil))
-	add("q2", "bids on one auction of 123", nexmarkQuery(discarded(queries.Q2), nil))
+	add("q0", "bids passed on", statelessQuery(queries.Q0))
+	add("q0-apart", "the same to a sink in tasks of its own, as that of a connector", nexmarkQuery(queries.Q0, nil))
+	add("q1", "bids with the price in another currency", statelessQuery(queries.Q1))
+	add("q2", "bids on one auction of 123", statelessQuery(queries.Q2))
 	add("q3", "auctions of local sellers, a join for good", nexmarkQuery(queries.Q3, nil))
 	add("q4", "average winning bid by category", nexmarkQuery(early(queries.Q4), func(r nexmark.CategoryPrice) int64 { return r.Window + nexmark.Window }))
 	add("q5", "auctions with the most bids in 10 s, every 2 s", nexmarkQuery(queries.Q5, func(r nexmark.AuctionCount) int64 { return r.Window + nexmark.Window }))
@@ -36,10 +37,10 @@ func nexmarkWorkloads() (all []*Workload) {
 	add("q9", "winning bids", nexmarkQuery(early(queries.Q9), func(w queries.Win) int64 { return w.Expires }))
 	add("q11", "bids in each bidder's sessions", nexmarkQuery(queries.Q11, func(r nexmark.Session) int64 { return r.End }))
 	add("q12", "bids of each bidder in 10 s of the machine's time", nexmarkQuery(queries.Q12, nil))
-	add("q13", "bids with a value from a table of 10,000", nexmarkQuery(discarded(func(e stream.Stream[nexmark.Event]) stream.Stream[nexmark.Enriched] {
+	add("q13", "bids with a value from a table of 10,000", statelessQuery(func(e stream.Stream[nexmark.Event]) stream.Stream[nexmark.Enriched] {
 		return queries.Q13(e, sideInput())
-	}), nil))
-	add("q14", "bids of some prices, with some calculation", nexmarkQuery(discarded(queries.Q14), nil))
+	}))
+	add("q14", "bids of some prices, with some calculation", statelessQuery(queries.Q14))
 	add("q15", "bids, bidders and auctions of each day", nexmarkQuery(queries.Q15, nil))
 	add("q16", "bids, bidders and auctions of each channel and day", nexmarkQuery(queries.Q16, nil))
 	add("q17", "bids and prices of each auction and day", nexmarkQuery(queries.Q17, nil))
@@ -48,8 +49,8 @@ func nexmarkWorkloads() (all []*Workload) {
 	add("q20", "bids on auctions of one category", nexmarkQuery(func(e stream.Stream[nexmark.Event]) stream.Stream[queries.AuctionBid] {
 		return queries.Q20(e, earliestBid, longestAuction)
 	}, nil))
-	add("q21", "bids with the id of their channel", nexmarkQuery(discarded(queries.Q21), nil))
-	add("q22", "bids with the folders of their URL", nexmarkQuery(discarded(queries.Q22), nil))
+	add("q21", "bids with the id of their channel", statelessQuery(queries.Q21))
+	add("q22", "bids with the folders of their URL", statelessQuery(queries.Q22))
 	return all
 }
 
@@ -67,14 +68,6 @@ func sideInput() map[int64]string {
 	return table
 }
 
-// discarded drops the results of a query that keeps no state where they are made. A sink would be an operator of its own, and most of what is measured
-// would be the way there, which Flink's chained sink does not have.
-func discarded[T any](query func(stream.Stream[nexmark.Event]) stream.Stream[T]) func(stream.Stream[nexmark.Event]) stream.Stream[T] {
-	return func(events stream.Stream[nexmark.Event]) stream.Stream[T] {
-		return stream.Filter(query(events), "discard", func(T) bool { return false })
-	}
-}
-
 // nexmarkEvents is how many events are recorded, and played again and again: making them would take longer than some queries.
 const nexmarkEvents = 100_000
 
@@ -86,6 +79,19 @@ func NexmarkRecording() (*nexmark.Recording, error) {
 // nexmarkQuery is events → query → sink. At returns the event time, in milliseconds since 1970, with which a result is due; without it latency is
 // not measured.
 func nexmarkQuery[T any](query func(stream.Stream[nexmark.Event]) stream.Stream[T], at func(T) int64) func(*Spec, bool) (*job, error) {
+	return nexmarkJob(func(events stream.Stream[nexmark.Event], m *meter, rec *nexmark.Recording) {
+		stream.To(query(events), "sink", resultSink[T]{m, rec, at})
+	})
+}
+
+// statelessQuery ends in a sink that does nothing with a result, as Flink's does.
+func statelessQuery[T any](query func(stream.Stream[nexmark.Event]) stream.Stream[T]) func(*Spec, bool) (*job, error) {
+	return nexmarkJob(func(events stream.Stream[nexmark.Event], _ *meter, _ *nexmark.Recording) {
+		stream.ForEach(query(events), "sink", func(context.Context, T) error { return nil })
+	})
+}
+
+func nexmarkJob(declare func(stream.Stream[nexmark.Event], *meter, *nexmark.Recording)) func(*Spec, bool) (*job, error) {
 	return func(s *Spec, restores bool) (*job, error) {
 		rec, err := NexmarkRecording()
 		if err != nil {
@@ -98,7 +104,7 @@ func nexmarkQuery[T any](query func(stream.Stream[nexmark.Event]) stream.Stream[
 		}
 		t := stream.New(s.Workload)
 		events := stream.From(t, "events", eventSource{j.meter, rec}).Parallel(s.Parallel)
-		stream.To(query(queries.Timed(events)), "sink", resultSink[T]{j.meter, rec, at})
+		declare(queries.Timed(events), j.meter, rec)
 		j.topology = t.Builder()
 		return j, nil
 	}

@@ -38,7 +38,7 @@
 //	Process                           state, timers, several inputs (On, OnKeyed), ticks (OnTick), the end (OnEnd), side outputs (Tag)
 //	Merge                             several streams of one type as one
 //	Join, Enrich                      join two streams by key and event time: within an interval, or to the version of a row that was valid
-//	To                                ends in a sink
+//	To, ForEach                       end in a sink, or in a function
 //
 // Parallel, Isolate, Retry, Drop, CloseIdle and Nondeterministic are methods of the stream that a step returns;
 // Rebalance, Broadcast and Global choose how the readers of a stream share its values.
@@ -56,7 +56,7 @@
 // begins an operator of its own, so that repeating a failed call repeats no other step; Drop and DeadLetters do not
 // between a source of package connect and its AssignTime. A sink is fused with steps that
 // keep state only if its effects are committed with the snapshot (bolt.Committer), and with none if it identifies
-// values by message ids (Identifier). A step with CloseIdle begins an operator. A Lookup, and a step that is
+// values by message ids (Identifier). Of the sinks only ForEach is fused with a source. A step with CloseIdle begins an operator. A Lookup, and a step that is
 // Nondeterministic, is fused with no other.
 //
 // # Values

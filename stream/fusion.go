@@ -24,7 +24,7 @@ import (
 //   - it has an error policy or retries: the runtime takes back the output of a failed call and repeats it, which must
 //     repeat no other step (but see planGuard);
 //   - it keeps state or has effects, and would share an operator with a source, whose snapshots hold a position only (and
-//     the few values that Combine keeps), or with a first step that has retries or a policy;
+//     the few values that Combine keeps; but see ForEach), or with a first step that has retries or a policy;
 //   - it is a sink whose effects are not committed with a snapshot, and would share an operator with a step that keeps
 //     state: the output of such a step depends on the order of its input, which is durable only where values leave the
 //     operator. A restored task may take them in another order, and the effect would be that of a run that did not take
@@ -143,6 +143,7 @@ func (c *compiler) fused(n *node, parallel int) *chain {
 	switch {
 	case with == nil || with.parallel != parallel:
 		return nil
+	case with.takesSink(n):
 	case n.keeps && (with.nodes[0].kind == source && (!n.small || n.tick > 0) || with.nodes[0].hasPolicy()):
 		return nil
 	case n.kind == sink && (writesAs[Identifier](n) || !writesAs[bolt.Committer](n) && with.remembers()):

@@ -96,6 +96,13 @@ var plans = []struct {
 		s = stream.Update(stream.Filter(s, "filter", every), "update", func(*Word) {})
 		stream.To(stream.FlatMap(s, "split", func(w Word, out func(Word)) { out(w) }), "out", discard[Word]{})
 	}},
+	{"a function is fused with its source, unless that logs ahead or it has retries", func(t *stream.Topology) {
+		s := stream.AssignTime(stream.From(t, "words", words), "time", func(w Word) time.Time { return time.Unix(w.Line, 0) }, 0)
+		stream.ForEach(s, "each", ignore)
+		stream.ForEach(s, "retried", ignore).Retry(3, time.Second)
+		stream.ForEach(stream.From(t, "logged", words).LogAhead(true), "behind", ignore)
+		stream.ForEach(stream.KeyBy(s, text).Count("count"), "counted", ignore)
+	}},
 	{"a step that combines is fused with its source, but not if it is ticked", func(t *stream.Topology) {
 		s := stream.Map(stream.From(t, "words", words), "map", same)
 		keyed := stream.KeyBy(s, func(w Word) string { return w.Text }).Combine()

@@ -44,6 +44,7 @@ type node struct {
 
 	// Its state.
 	keeps     bool         // state, or effects outside: it must not run twice for a tuple
+	plain     bool         // it is a sink without any state; see ForEach
 	small     bool         // its state is small, and part of the position of a source that it is fused with
 	combines  bool         // it joins values to one
 	kept      keptState    // its accumulators

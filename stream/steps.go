@@ -7,7 +7,7 @@ import (
 )
 
 // From begins a stream with the values of a source. The source and the steps after it are one operator as long as they only
-// compute: a step that keeps state, a sink, or a step with Retry, Drop or DeadLetters begins the next one. Between a source
+// compute: a step that keeps state, a sink of To, or a step with Retry, Drop or DeadLetters begins the next one. Between a source
 // of package connect and its AssignTime, Drop and DeadLetters do not.
 //
 // A source of package connect may declare Drop or DeadLetters[[]byte] for the records that it cannot decode, that have no

@@ -115,6 +115,7 @@ func nexmarkAndJet() (all []*load) {
 		all = append(all, ours("nexmark-"+q, "backtrack")...)
 		all = append(all, peer(peers.Flink, "chained", "nexmark-"+q, false))
 	}
+	all = append(all, ours("nexmark-q0-apart", "backtrack")...)
 	for _, workload := range jetWorkloads {
 		all = append(all, peer(peers.Jet, "fused", workload, false))
 	}

@@ -100,7 +100,7 @@ func nexmarkRows() (rows []target) {
 		r := ratio("nexmark", q+" ÷ Flink", 3, 5, "nexmark-"+q+" backtrack", "nexmark-"+q+" flink chained")
 		rows, all.needs = append(rows, r), append(all.needs, r.needs...)
 	}
-	return append(rows, all)
+	return append(rows, all, ratio("nexmark", "q0, its sink in other tasks, ÷ Flink", 1.3, 5, "nexmark-q0-apart backtrack", "nexmark-q0 flink chained"))
 }
 
 func jetRows() (rows []target) {

@@ -67,7 +67,9 @@ func (x *taskContext) Deploy() (deploy uint64) {
 
 func (x *taskContext) Restored() bool { return x.snapshots.chain > 0 || x.cfg.Start != nil }
 
-func (x *taskContext) Muted() bool { return x.cfg.ReadOnly && !x.cfg.Replay }
+func (x *taskContext) Muted() bool {
+	return x.cfg.ReadOnly && (!x.cfg.Replay || x.cfg.Task.Operator.Spout != nil)
+}
 
 func (x *taskContext) LargeState() int { return x.cfg.LargeState }
 

@@ -45,7 +45,7 @@ func (d *sink) withheld() bool {
 	if !d.phase.onProbation() || !d.op.hasEffects(d.cfg.Task) {
 		return false
 	}
-	d.phase.eager = d.work.Kind != recovery.Poll
+	d.phase.eager = d.work.Kind != recovery.Poll || d.op.spout != nil // which calls a sink itself
 	return d.phase.eager
 }
 

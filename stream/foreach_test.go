@@ -1,0 +1,145 @@
+package stream_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/askback/askback"
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/spout"
+	"github.com/askback/askback/strategy"
+	"github.com/askback/askback/stream"
+	"github.com/askback/askback/stream/streamtest"
+)
+
+func ignore[T any](context.Context, T) error { return nil }
+
+// After a kill a function that is fused with its source gets the values since the last snapshot again, in their order.
+func TestForEachGoesOnFromASnapshot(t *testing.T) {
+	for _, s := range []strategy.Strategy{strategy.Backtrack, strategy.Barrier} {
+		repeated := false
+		for steps := range 12 {
+			h := streamtest.New(t, streamtest.WithStrategy(s))
+			in := streamtest.In[int](h, "in")
+			var got []int
+			stream.ForEach(in.Stream(), "each", func(_ context.Context, v int) error {
+				got = append(got, v)
+				return nil
+			})
+			in.Send(1, 2, 3)
+			h.Advance(time.Minute)
+			in.Send(4, 5)
+			h.KillAt(h.Steps()+steps, "in")
+			h.Finish()
+			again := slices.Equal(got, []int{1, 2, 3, 4, 5, 4, 5}) || slices.Equal(got, []int{1, 2, 3, 4, 4, 5})
+			if repeated = repeated || again; !again && !slices.Equal(got, []int{1, 2, 3, 4, 5}) {
+				t.Errorf("%v, killed after %d steps: got %v", s, steps, got)
+			}
+		}
+		if !repeated {
+			t.Errorf("%v: no kill came before the snapshot", s)
+		}
+	}
+}
+
+// The error of a step is a failure, also if it wraps one by which a source tells that it has no value.
+func TestErrorOfAStepDoesNotEndItsSource(t *testing.T) {
+	for _, cause := range []error{io.EOF, spout.ErrIdle} {
+		top := stream.New("t")
+		tried := stream.TryMap(stream.From(top, "in", stream.Slice(1, 2, 3)), "try", func(_ context.Context, v int) (int, error) {
+			if v == 2 {
+				return 0, fmt.Errorf("post: %w", cause)
+			}
+			return v, nil
+		})
+		stream.To(tried, "out", discard[int]{})
+		err := streamtest.Of(t, top).TryFinish()
+		if e, is := errors.AsType[*bolt.TupleError](err); !is || e.Step != "try" || !errors.Is(err, cause) {
+			t.Errorf("%v: the job ends with %v", cause, err)
+		}
+	}
+}
+
+// brokenOnce is a source of one value whose connection breaks before that.
+type brokenOnce struct {
+	err  *error
+	done bool
+}
+
+func (b brokenOnce) New() stream.Reader[int] { return &b }
+
+func (b *brokenOnce) Next(_ context.Context, out func(int)) (err error) {
+	if err, *b.err = *b.err, nil; err != nil {
+		return err
+	}
+	if b.done {
+		return io.EOF
+	}
+	b.done = true
+	out(1)
+	return nil
+}
+
+func (b *brokenOnce) Position(dst []byte) []byte { return fmt.Append(dst, b.done) }
+
+func (b *brokenOnce) Seek(position []byte) error {
+	b.done = string(position) == "true"
+	return nil
+}
+
+func TestOutageDoesNotEndASource(t *testing.T) {
+	for _, outage := range []error{bolt.Outage(io.EOF), spout.Away(io.EOF)} {
+		for _, where := range []string{"source", "sink"} {
+			var ofSource, ofSink error = outage, nil
+			if where == "sink" {
+				ofSource, ofSink = nil, outage
+			}
+			top, written := stream.New("t"), false
+			stream.ForEach(stream.From(top, "in", brokenOnce{err: &ofSource}), "each", func(context.Context, int) (err error) {
+				err, ofSink = ofSink, nil
+				written = written || err == nil
+				return err
+			})
+			if _, err := askback.Run(t.Context(), top); err != nil || !written {
+				t.Errorf("%T of the %s: written %v, %v", outage, where, written, err)
+			}
+		}
+	}
+}
+
+// A drain repeats no call, also if the next program has another plan. A replay makes none.
+func TestForEachAcrossADeploy(t *testing.T) {
+	const n = 2000
+	var calls [n]atomic.Int32
+	dir, half := askback.WithDir(t.TempDir()), make(chan struct{})
+	job := func(apart bool) *stream.Topology {
+		top := stream.New("t")
+		in := stream.From(top, "in", stream.Generate(n, same[int64]).Rate(2000))
+		each := stream.ForEach(in, "each", func(_ context.Context, i int64) error {
+			if calls[i].Add(1) == 1 && i == 10 {
+				close(half)
+			}
+			return nil
+		})
+		if apart {
+			each.Isolate()
+		}
+		stream.To(stream.Map(in.Rebalance(), "map", same).Isolate(), "out", discard[int64]{})
+		return top
+	}
+	must.Get(askback.Run(t.Context(), job(true), dir, askback.WithDrain(half, 0)))
+	must.Get(askback.Run(t.Context(), job(false), dir))
+	must.Get(askback.Replay(t.Context(), job(false), "map.0", dir))
+	for i := range calls {
+		if got := calls[i].Load(); got != 1 {
+			t.Fatalf("value %d had %d calls", i, got)
+		}
+	}
+}
