@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
+	"net/url"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -95,11 +98,11 @@ func (b *brokenOnce) Seek(position []byte) error {
 }
 
 func TestOutageDoesNotEndASource(t *testing.T) {
-	for _, outage := range []error{bolt.Outage(io.EOF), spout.Away(io.EOF)} {
+	for _, outage := range []error{bolt.Outage(io.EOF), spout.Away(io.EOF), &url.Error{Op: "Get", Err: io.EOF}} {
 		for _, where := range []string{"source", "sink"} {
 			var ofSource, ofSink error = outage, nil
 			if where == "sink" {
-				ofSource, ofSink = nil, outage
+				ofSource, ofSink = nil, bolt.Outage(outage)
 			}
 			top, written := stream.New("t"), false
 			stream.ForEach(stream.From(top, "in", brokenOnce{err: &ofSource}), "each", func(context.Context, int) (err error) {
@@ -111,6 +114,32 @@ func TestOutageDoesNotEndASource(t *testing.T) {
 				t.Errorf("%T of the %s: written %v, %v", outage, where, written, err)
 			}
 		}
+	}
+}
+
+// wrapping is a reader that wraps the io.EOF of another.
+type wrapping struct{ brokenOnce }
+
+func (w wrapping) New() stream.Reader[int] { return &w }
+
+func (w *wrapping) Next(ctx context.Context, out func(int)) error {
+	if err := w.brokenOnce.Next(ctx, out); err != nil {
+		return fmt.Errorf("read: %w", err)
+	}
+	return nil
+}
+
+func TestWrappedEndKeepsCombinedValuesAndWarns(t *testing.T) {
+	top, got := stream.New("t"), int64(0)
+	counts := stream.KeyBy(stream.From(top, "in", wrapping{brokenOnce{err: new(error)}}), same).Combine().Count("count")
+	stream.ForEach(counts, "each", func(_ context.Context, e stream.Entry[int, int64]) error {
+		got = e.Value
+		return nil
+	})
+	var logged strings.Builder
+	must.Get(askback.Run(t.Context(), top, askback.WithLogger(slog.New(slog.NewTextHandler(&logged, nil)))))
+	if got != 1 || !strings.Contains(logged.String(), "read: EOF") {
+		t.Errorf("a count of %d, and the log has %q", got, &logged)
 	}
 }
 

@@ -26,8 +26,9 @@ type Instance struct {
 	emits   []*emitting
 	ids     Identifier // the sink that is the operator, if it needs message ids
 
-	withheld *bool // see Withhold
-	landing  bool  // see Host.Landing
+	written  uint64 // see Written
+	withheld *bool  // see Withhold
+	landing  bool   // see Host.Landing
 
 	semantics string // of an operator of package topology
 

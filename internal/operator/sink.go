@@ -81,9 +81,12 @@ func (x *Instance) mute() {
 	}
 }
 
-// Muted reports whether the step is a sink that must not be run.
+// Written returns how many values have come to the sinks.
+func (x *Instance) Written() uint64 { return x.written }
+
+// Muted is called for each value of a sink, and reports whether that must not be run.
 func (h Host) Muted() bool {
-	if h.x.withheld != nil {
+	if h.x.written++; h.x.withheld != nil {
 		*h.x.withheld = true
 		return true
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/connector/source/ending"
 	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/operator/contract"
 	"github.com/askback/askback/internal/stored"
@@ -72,7 +73,7 @@ func (r *reader) Next(ctx context.Context, out spout.Emitter) error {
 		r.given, r.calls = ctx, reading.WithSteps(ctx, r.forSource())
 	}
 	err := r.Read(r.calls)
-	if err == io.EOF && r.small && r.release() {
+	if r.small && ending.Is(err) && r.release() {
 		err = nil // the end comes with the next call, for a call that emits is not the last one
 	}
 	if err != nil && r.small && errors.Is(err, spout.ErrIdle) {

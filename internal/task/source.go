@@ -9,6 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/connector/source/ending"
 	"github.com/askback/askback/internal/connector/source/position"
 	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/operator"
@@ -108,7 +109,10 @@ func (d *source) poll() bool {
 		case err == nil:
 			err = d.outputs.err
 		case contract.OfStep(err), bolt.IsPermanent(err):
-		case errors.Is(err, io.EOF) && !bolt.IsOutage(err):
+		case ending.Is(err):
+			if err != io.EOF {
+				d.Warn("the input counts as ended, since this error wraps io.EOF (if it is a failure, return it as bolt.Outage; else return io.EOF itself)", err)
+			}
 			if d.tracker != nil {
 				d.tracker.Pending().InputEnded()
 				d.consumed()
@@ -215,8 +219,11 @@ func (d *source) pollPause() recovery.Tick {
 	return min(1+(d.now-d.quiet)/quietShare, longestPoll)
 }
 
-// sent returns a count that grows with each item that the task emits.
+// sent returns a count that grows with each item that the task emits, or gives to a fused sink.
 func (d *source) sent() (items uint64) {
+	if d.op.typed != nil {
+		items = d.op.typed.Written()
+	}
 	for i := range d.outputs.channels {
 		items += uint64(d.outputs.channels[i].builder.Next())
 	}

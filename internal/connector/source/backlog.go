@@ -18,14 +18,29 @@ type backlogGauge struct {
 }
 
 // took counts the records of a turn. It reports whether a period has ended with a backlog.
-func (g *backlogGauge) took(records int, now time.Duration, done, lag int64) bool {
+func (g *backlogGauge) took(records int, now time.Duration, done int64, lag func() int64) bool {
 	g.records += records
 	period := now - g.since
 	if period < backlogEvery {
 		return false
 	}
 	fast := float64(g.records) >= backlogRate*period.Seconds()
-	behind := lag > 0 && float64(lag)*period.Seconds() >= float64(done-g.done)*backlogTime.Seconds()
-	*g = backlogGauge{since: now, done: done}
-	return fast && behind
+	progress := done - g.done
+	if *g = (backlogGauge{since: now, done: done}); !fast {
+		return false
+	}
+	left := lag()
+	return left > 0 && float64(left)*period.Seconds() >= float64(progress)*backlogTime.Seconds()
+}
+
+// readable returns the lag without that of quiet partitions. Their records wait, as those behind an open transaction do.
+func (t *table) readable() (lag int64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, p := range t.all {
+		if !p.quiet() {
+			lag += p.lag
+		}
+	}
+	return lag
 }

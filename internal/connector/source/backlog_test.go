@@ -18,12 +18,19 @@ func TestOnlyAFastTaskFarBehindHasABacklog(t *testing.T) {
 		var g backlogGauge
 		reports, done := 0, int64(0)
 		for now := time.Millisecond; now <= time.Second; now += time.Millisecond {
-			if done += c.rate / 1000; g.took(int(c.rate/1000), now, done, c.lag) {
+			if done += c.rate / 1000; g.took(int(c.rate/1000), now, done, func() int64 { return c.lag }) {
 				reports++
 			}
 		}
 		if c.want && reports != 10 || !c.want && reports != 0 {
 			t.Errorf("%s: %d reports in a second", name, reports)
 		}
+	}
+}
+
+func TestRecordsThatCannotBeReadAreNoBacklog(t *testing.T) {
+	of := table{all: []*partition{{lag: 5}, {lag: 1_000_000, caughtUp: true}}}
+	if lag := of.readable(); lag != 5 {
+		t.Errorf("a lag of %d, want 5", lag)
 	}
 }

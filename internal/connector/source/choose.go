@@ -86,7 +86,7 @@ func (r *reader) turn(p *partition) error {
 			return err
 		}
 		r.recordTurn(p, n, exceeded)
-		if r.wake != nil && r.backlog.took(n, r.task.Now(), r.done, r.lag.Load()) {
+		if r.wake != nil && r.backlog.took(n, r.task.Now(), r.done, r.readable) {
 			gather.ReportBacklog(r.self.Topology, 3*backlogEvery)
 		}
 		r.tidy(p)

@@ -46,7 +46,7 @@ var house = []string{
 	"state/disk",
 
 	// Spouts and bolts.
-	"internal/connector/source/position", "internal/connector/source/reading", "internal/connector", "internal/savepoint", "internal/operator/contract", "bolt", "internal/task/guard", "internal/connector/sink", "internal/tools/words", "spout",
+	"internal/connector/source/position", "internal/connector/source/reading", "internal/connector", "internal/savepoint", "internal/operator/contract", "bolt", "internal/connector/source/ending", "internal/task/guard", "internal/connector/sink", "internal/tools/words", "spout",
 
 	// What executes steps. It lies below topology and stream, so it cannot see the graph.
 	"internal/operator/timeline", "internal/operator", "internal/operator/watermark",
