@@ -72,6 +72,8 @@ func try[T any](_ context.Context, v T) (T, error) { return v, nil }
 
 func every[T any](T) bool { return true }
 
+func ignore[T any](context.Context, T) error { return nil }
+
 // A Join is a processor with two inputs.
 type Join struct{}
 

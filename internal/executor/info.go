@@ -104,6 +104,9 @@ func (e *Executor) publish(in *incarnation) {
 	}
 	emitted := i.Emitted
 	i.Consumed, i.Emitted = items(st.Inputs), items(st.Outputs)
+	if in.core.CallsSink() { // no position counts these
+		i.Consumed = i.Counters.Consumed
+	}
 	e.passed = [2][]recovery.Position{append(e.passed[0][:0], st.Inputs...), append(e.passed[1][:0], st.Outputs...)}
 	e.eventTime = progress(in, &e.eventTime, i.Emitted != emitted)
 	i.Core = e.goneCore

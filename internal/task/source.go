@@ -26,6 +26,7 @@ type source struct {
 	*loop
 	pollAt    recovery.Tick // an idle spout is asked again
 	yielding  atomic.Bool   // see Core.Yield
+	bound     *time.Timer   // see boundPoll
 	calls     int           // of the spout in one poll, at most
 	hurried   bool          // the spout was asked to hurry
 	unhurried bool          // it need not hurry any more
@@ -102,6 +103,9 @@ func (d *source) poll() bool {
 	if sparing {
 		d.yielding.Store(true)
 	}
+	if d.cfg.Wake != nil && d.op.hasEffects(d.cfg.Task) {
+		defer d.boundPoll().Stop()
+	}
 	d.beginRun()
 	for n := range d.calls {
 		err := d.op.spout.Next(d.ctx, d.outputs.main)
@@ -151,6 +155,16 @@ func (d *source) poll() bool {
 	d.polled(false)
 	d.consumed()
 	return true
+}
+
+// boundPoll has a spout yield that calls a slow sink. It fills no frame, so its snapshots would wait for a whole batch.
+func (d *source) boundPoll() *time.Timer {
+	const longest = 100 * time.Millisecond
+	if d.bound == nil {
+		d.bound = time.AfterFunc(longest, func() { d.yielding.Store(true) })
+	}
+	d.bound.Reset(longest)
+	return d.bound
 }
 
 // spare follows a poll of a quiescent spout, which only repeats earlier output and makes one short call. New input must

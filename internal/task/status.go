@@ -43,8 +43,14 @@ func (c *Core) HasKeyedState() bool { return c.snapshots.store.Used() }
 // those of earlier ones, with status.Task.AddCounts.
 func (c *Core) Count(t *status.Task) {
 	t.Counters, t.Snapshots = c.Status().Counters, c.snapshots.durable
+	if c.CallsSink() {
+		t.Counters.Consumed += c.op.typed.Written()
+	}
 	t.ProcessConsumedMarks, t.ProcessEmittedMarks = c.marks.in, c.outputs.sealedMarks()
 }
+
+// CallsSink reports whether the task is a source that is fused with a sink. Those calls count as consumed tuples.
+func (c *Core) CallsSink() bool { return c.op.spout != nil && c.op.hasEffects(c.cfg.Task) }
 
 // Progress returns the progress of a spout that reports one.
 func (c *Core) Progress() (done, total int64) {

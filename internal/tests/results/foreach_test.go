@@ -1,4 +1,4 @@
-package stream_test
+package results
 
 import (
 	"context"
@@ -15,12 +15,17 @@ import (
 
 	"github.com/askback/askback"
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/stream/streamtest"
+	"github.com/askback/askback/topology"
+	"github.com/askback/askback/tuple"
 )
+
+func itself[T any](v T) T { return v }
 
 func ignore[T any](context.Context, T) error { return nil }
 
@@ -62,7 +67,7 @@ func TestErrorOfAStepDoesNotEndItsSource(t *testing.T) {
 			}
 			return v, nil
 		})
-		stream.To(tried, "out", discard[int]{})
+		stream.ForEach(tried, "out", ignore).Isolate()
 		err := streamtest.Of(t, top).TryFinish()
 		if e, is := errors.AsType[*bolt.TupleError](err); !is || e.Step != "try" || !errors.Is(err, cause) {
 			t.Errorf("%v: the job ends with %v", cause, err)
@@ -104,9 +109,11 @@ func TestOutageDoesNotEndASource(t *testing.T) {
 			if where == "sink" {
 				ofSource, ofSink = nil, bolt.Outage(outage)
 			}
-			top, written := stream.New("t"), false
+			top, written, calls := stream.New("t"), false, 0
 			stream.ForEach(stream.From(top, "in", brokenOnce{err: &ofSource}), "each", func(context.Context, int) (err error) {
-				err, ofSink = ofSink, nil
+				if calls++; calls <= 8 { // all that precede a restart
+					err = ofSink
+				}
 				written = written || err == nil
 				return err
 			})
@@ -131,7 +138,7 @@ func (w *wrapping) Next(ctx context.Context, out func(int)) error {
 
 func TestWrappedEndKeepsCombinedValuesAndWarns(t *testing.T) {
 	top, got := stream.New("t"), int64(0)
-	counts := stream.KeyBy(stream.From(top, "in", wrapping{brokenOnce{err: new(error)}}), same).Combine().Count("count")
+	counts := stream.KeyBy(stream.From(top, "in", wrapping{brokenOnce{err: new(error)}}), itself).Combine().Count("count")
 	stream.ForEach(counts, "each", func(_ context.Context, e stream.Entry[int, int64]) error {
 		got = e.Value
 		return nil
@@ -150,7 +157,7 @@ func TestForEachAcrossADeploy(t *testing.T) {
 	dir, half := askback.WithDir(t.TempDir()), make(chan struct{})
 	job := func(apart bool) *stream.Topology {
 		top := stream.New("t")
-		in := stream.From(top, "in", stream.Generate(n, same[int64]).Rate(2000))
+		in := stream.From(top, "in", stream.Generate(n, itself[int64]).Rate(2000))
 		each := stream.ForEach(in, "each", func(_ context.Context, i int64) error {
 			if calls[i].Add(1) == 1 && i == 10 {
 				close(half)
@@ -160,7 +167,7 @@ func TestForEachAcrossADeploy(t *testing.T) {
 		if apart {
 			each.Isolate()
 		}
-		stream.To(stream.Map(in.Rebalance(), "map", same).Isolate(), "out", discard[int64]{})
+		stream.ForEach(stream.Map(in.Rebalance(), "map", itself).Isolate(), "out", ignore)
 		return top
 	}
 	must.Get(askback.Run(t.Context(), job(true), dir, askback.WithDrain(half, 0)))
@@ -169,6 +176,58 @@ func TestForEachAcrossADeploy(t *testing.T) {
 	for i := range calls {
 		if got := calls[i].Load(); got != 1 {
 			t.Fatalf("value %d had %d calls", i, got)
+		}
+	}
+}
+
+// A short outage repeats only its own call, and the report counts the values.
+func TestForEachGetsOverShortOutages(t *testing.T) {
+	top, calls, got := stream.New("t"), 0, []int{}
+	stream.ForEach(stream.From(top, "in", stream.Slice(1, 2, 3, 4, 5)), "each", func(_ context.Context, v int) error {
+		if calls++; calls == 3 || calls == 6 {
+			return bolt.Outage(errors.New("503"))
+		}
+		got = append(got, v)
+		return nil
+	})
+	report := must.Get(askback.Run(t.Context(), top))
+	if n := report.Totals().Consumed; !slices.Equal(got, []int{1, 2, 3, 4, 5}) || n != 5 {
+		t.Errorf("got %v, counted as %d", got, n)
+	}
+}
+
+// A source that reads in batches takes its turns, and so its snapshots, while a slow function works through one.
+func TestSlowForEachMakesItsSourceYield(t *testing.T) {
+	top := stream.New("t")
+	stream.ForEach(stream.From(top, "in", stream.Slice(1)), "each", func(ctx context.Context, _ int) error {
+		yield := reading.TaskOf(ctx).Yield()
+		for end := time.Now().Add(time.Minute); !yield.Load(); time.Sleep(time.Millisecond) {
+			if time.Now().After(end) {
+				return errors.New("the source is not asked to yield")
+			}
+		}
+		return nil
+	})
+	must.Get(askback.Run(t.Context(), top))
+}
+
+// A bolt that fails with io.EOF ends neither its source nor one pass over that.
+func TestErrorOfABoltIsNoEnd(t *testing.T) {
+	for _, passes := range []int{1, 2} {
+		failed := false
+		broken := bolt.Func(func(context.Context, tuple.Tuple, bolt.Emitter) error {
+			if failed {
+				return nil
+			}
+			failed = true
+			return io.EOF
+		})
+		numbers := spout.Generate(3, func(i int64, out spout.Emitter) error { return out.Emit(i) })
+		b := topology.New("t")
+		b.Spout("in", spout.Repeat(spout.Through(numbers).Fields("n").Then("call", broken), passes)).Fields("n")
+		err := streamtest.Of(t, b).TryFinish()
+		if _, is := errors.AsType[*bolt.TupleError](err); !is {
+			t.Errorf("%d passes: the job ends with %v", passes, err)
 		}
 	}
 }
