@@ -196,10 +196,13 @@ func TestBenchScores(t *testing.T) {
 	if err != nil {
 		t.Fatal(err, progress)
 	}
-	for _, want := range []string{"QUICK", "two hops at a tenth of full load, p99", "two hops at half", "0 not measured"} {
+	for _, want := range []string{"QUICK", "two hops at a tenth of full load, p99", "two hops at half"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("%q is not in\n%s", want, out)
 		}
+	}
+	if strings.Contains(out, "not measured") {
+		t.Errorf("a figure is missing in\n%s", out)
 	}
 	if strings.Count(progress, " left\n") != 3 {
 		t.Errorf("progress:\n%s", progress)
@@ -220,7 +223,7 @@ func TestBenchScoresFails(t *testing.T) {
 	args := []string{"bench", "scores", "--only", "latency", "--quick", "--duration", "200ms"}
 	t.Setenv("TMPDIR", filepath.Join(dir, "missing")) // no measurement can make its log
 
-	if out, _, err := compared(t.Context(), args...); !errors.Is(err, bench.ErrIncomplete) || !strings.Contains(out, "2 not measured") {
+	if out, _, err := compared(t.Context(), args...); !errors.Is(err, bench.ErrIncomplete) || strings.Count(out, "not measured: ") != 2 {
 		t.Errorf("failed measurements: %v\n%s", err, out)
 	}
 	args = append(args, "--json-file", file)
