@@ -24,6 +24,7 @@ type process struct {
 	pid  int
 	born uint64 // in ticks of the system's clock since it started
 	fd   *os.File
+	pipe *os.File // see keep; may be nil
 }
 
 // start starts a program. The kernel holds the process before its first instruction until prepare has returned: so it is
@@ -225,7 +226,11 @@ func (p *process) watchThreads() *threadWatch {
 }
 
 // close ends the watching. The process lives on.
-func (p *process) close() { _ = p.fd.Close() }
+func (p *process) close() { _, _ = p.fd.Close(), p.pipe.Close() }
+
+// keep holds the pipe of the process's output open until close. Else what is in it would be lost if the process ended
+// before its relay began.
+func (p *process) keep(pipe string) { p.pipe, _ = os.OpenFile(pipe, os.O_RDONLY|unix.O_NONBLOCK, 0) }
 
 // wait waits until the process has ended, kills the processes that it has left behind, and returns how it ended; false
 // if close came before.

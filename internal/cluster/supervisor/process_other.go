@@ -30,6 +30,7 @@ func checkSystem() error { return ErrSystem }
 
 func start(*program, func(*process) error) (*process, error) { return nil, ErrSystem }
 func find(int, uint64) (*process, error)                     { return nil, ErrSystem }
+func (p *process) keep(string)                               {}
 func (p *process) close()                                    {}
 func (p *process) wait() (exit, bool)                        { return exit{}, false }
 func (p *process) signal(syscall.Signal)                     {}

@@ -146,3 +146,20 @@ func TestLateRelay(t *testing.T) {
 		}
 	}
 }
+
+// What a process has written is there for a relay that begins after its end.
+func TestRelayAfterTheEnd(t *testing.T) {
+	suite.System(t)
+	pipe, o := filepath.Join(t.TempDir(), pipeFile), &output{path: filepath.Join(t.TempDir(), "output"), most: 1 << 20}
+	out, worker := must.Get(makePipe(pipe)), new(process)
+	worker.keep(pipe)
+	defer worker.close()
+	must.Get(out.WriteString("the last words\n"))
+	must.Do(t, out.Close())
+	relay := must.Get(startRelay(pipe, o))
+	defer relay.close()
+	relay.end()
+	if got, _ := os.ReadFile(o.path); string(got) != "the last words\n" {
+		t.Errorf("the output is %q", got)
+	}
+}

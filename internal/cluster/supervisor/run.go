@@ -199,8 +199,10 @@ func (m *workerManager) startProcess(saved *savedProcess, limit need, path strin
 	})
 	if err != nil {
 		m.dir.drop(m.slot, file)
+		return p, err
 	}
-	return p, err
+	p.keep(pipe)
+	return p, nil
 }
 
 // openSecrets returns the secrets of a topology. They are kept nowhere.
