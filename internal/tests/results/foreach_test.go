@@ -150,33 +150,44 @@ func TestWrappedEndKeepsCombinedValuesAndWarns(t *testing.T) {
 	}
 }
 
-// A drain repeats no call, also if the next program has another plan. A replay makes none.
+// A drain repeats no call, also if the next program has another plan.
 func TestForEachAcrossADeploy(t *testing.T) {
-	const n = 2000
-	var calls [n]atomic.Int32
-	dir, half := askback.WithDir(t.TempDir()), make(chan struct{})
-	job := func(apart bool) *stream.Topology {
+	var calls [20_000]atomic.Int32
+	dir, begun := askback.WithDir(t.TempDir()), make(chan struct{})
+	job := func(rate float64) (*stream.Topology, *stream.SinkStep[int64]) {
 		top := stream.New("t")
-		in := stream.From(top, "in", stream.Generate(n, itself[int64]).Rate(2000))
-		each := stream.ForEach(in, "each", func(_ context.Context, i int64) error {
+		in := stream.From(top, "in", stream.Generate(int64(len(calls)), itself[int64]).Rate(rate))
+		return top, stream.ForEach(in, "each", func(_ context.Context, i int64) error {
 			if calls[i].Add(1) == 1 && i == 10 {
-				close(half)
+				close(begun)
 			}
 			return nil
 		})
-		if apart {
-			each.Isolate()
-		}
-		stream.ForEach(stream.Map(in.Rebalance(), "map", itself).Isolate(), "out", ignore)
-		return top
 	}
-	must.Get(askback.Run(t.Context(), job(true), dir, askback.WithDrain(half, 0)))
-	must.Get(askback.Run(t.Context(), job(false), dir))
-	must.Get(askback.Replay(t.Context(), job(false), "map.0", dir))
+	slow, each := job(100)
+	each.Isolate()
+	must.Get(askback.Run(t.Context(), slow, dir, askback.WithDrain(begun, 0)))
+	fused, _ := job(0)
+	if report := must.Get(askback.Run(t.Context(), fused, dir)); !report.Moved {
+		t.Error("the state has not moved")
+	}
 	for i := range calls {
 		if got := calls[i].Load(); got != 1 {
 			t.Fatalf("value %d had %d calls", i, got)
 		}
+	}
+}
+
+func TestReplayDoesNotCallAFusedForEach(t *testing.T) {
+	var calls, mapped atomic.Int32
+	top, dir, rarely := stream.New("t"), askback.WithDir(t.TempDir()), askback.WithSnapshotEvery(time.Hour)
+	in := stream.From(top, "in", stream.Slice(1, 2, 3))
+	stream.ForEach(in, "each", func(context.Context, int) error { calls.Add(1); return nil })
+	stream.ForEach(stream.Map(in, "map", func(v int) int { mapped.Add(1); return v }).Isolate(), "out", ignore)
+	must.Get(askback.Run(t.Context(), top, dir, rarely))
+	must.Get(askback.Replay(t.Context(), top, "map.0", dir, rarely))
+	if calls.Load() != 3 || mapped.Load() != 6 {
+		t.Errorf("%d calls of the function and %d of the map: want 3 and 6", calls.Load(), mapped.Load())
 	}
 }
 
