@@ -139,6 +139,7 @@ func (f jsonOptions) newReader(t reflect.Type) (*jsonReader, error) {
 	}
 	if d.fast && len(f.wrappers) == 0 {
 		d.plain = plainReader{plainRoot: plainRoot{shape: jsonReading.plain(t, nil)}, strict: f.strict, maxDepth: f.maxDepth}
+		d.plain.strings.Blocks = true // a source only encodes its values
 	}
 	return d, nil
 }

@@ -36,6 +36,10 @@ type plainField struct {
 	head      string // "name":
 	offset    uintptr
 	omitEmpty bool
+
+	// A head of up to 8 bytes, in the high ones of a word, and how many bits are left.
+	word  uint64
+	spare uint8
 }
 
 // A plainSlice is the memory of any slice.
@@ -84,7 +88,11 @@ func (w jsonWay) addFields(s *plainShape, t reflect.Type, offset uintptr, outer 
 		if of == nil || w == jsonWriting && strings.Contains(options, "omitzero") {
 			return false
 		}
-		s.fields = append(s.fields, plainField{of, `"` + cmp.Or(name, f.Name) + `":`, offset + f.Offset, strings.Contains(options, "omitempty")})
+		field := plainField{plainShape: of, head: `"` + cmp.Or(name, f.Name) + `":`, offset: offset + f.Offset, omitEmpty: strings.Contains(options, "omitempty")}
+		var word [8]byte
+		field.spare = uint8(64 - 8*copy(word[:], field.head))
+		field.word = binary.LittleEndian.Uint64(word[:]) << field.spare
+		s.fields = append(s.fields, field)
 	}
 	return true
 }

@@ -1,6 +1,7 @@
 package format
 
 import (
+	"encoding/binary"
 	"math"
 	"reflect"
 	"strconv"
@@ -63,13 +64,11 @@ func (d *plainReader) value(i int, s *plainShape, p unsafe.Pointer) int {
 		to := reflect.New(s.elem.typ).UnsafePointer()
 		*(*unsafe.Pointer)(p) = to
 		return d.value(i, s.elem, to)
+	case c == '"' && s != nil && s.kind == reflect.String:
+		return d.string(i, (*string)(p))
 	case c == '"':
 		text, end := d.quoted(i)
-		switch {
-		case s == nil || end == 0:
-		case s.kind == reflect.String:
-			*(*string)(p) = d.strings.Of(text)
-		case s.kind != plainTime || !s.readTime(text, (*time.Time)(p)):
+		if s != nil && end > 0 && (s.kind != plainTime || !s.readTime(text, (*time.Time)(p))) {
 			return 0
 		}
 		return end
@@ -105,17 +104,37 @@ func (d *plainReader) quoted(i int) (text []byte, end int) {
 	return text, end + 1
 }
 
+// string repeats quoted: a call less where it counts.
+func (d *plainReader) string(i int, to *string) int {
+	text := d.text
+	end, wide := plainRun(text, i+1)
+	if end == len(text) || text[end] != '"' || wide && !utf8.Valid(text[i+1:end]) {
+		return 0
+	}
+	*to = d.strings.Of(text[i+1 : end])
+	return end + 1
+}
+
+// begins reports whether a text has the field's head at i.
+func (f *plainField) begins(text []byte, i int) bool {
+	if text = text[i:]; len(text) >= 8 && len(f.head) <= 8 {
+		return binary.LittleEndian.Uint64(text)<<(f.spare&63) == f.word
+	}
+	return len(text) >= len(f.head) && string(text[:len(f.head)]) == f.head
+}
+
 func (d *plainReader) object(i int, s *plainShape, p unsafe.Pointer) int {
 	var fields []plainField
 	if s != nil {
 		fields = s.fields
 	}
+	text := d.text
 	c, i := d.next(i)
 	if c == '}' {
 		return i + 1
 	}
 	for k, seen := 0, uint64(0); c == '"'; k++ {
-		if k < len(fields) && d.has(i, fields[k].head) { // they mostly come in their order
+		if k < len(fields) && fields[k].begins(text, i) { // they mostly come in their order
 			i += len(fields[k].head)
 		} else {
 			name, end := d.quoted(i)
@@ -127,7 +146,11 @@ func (d *plainReader) object(i int, s *plainShape, p unsafe.Pointer) int {
 		switch {
 		case k >= 0 && seen&(1<<k) == 0:
 			seen, d.matched = seen|1<<k, true
-			i = d.value(i, fields[k].plainShape, unsafe.Add(p, fields[k].offset))
+			if f := &fields[k]; f.kind == reflect.String && i < len(text) && text[i] == '"' {
+				i = d.string(i, (*string)(unsafe.Add(p, f.offset)))
+			} else {
+				i = d.value(i, f.plainShape, unsafe.Add(p, f.offset))
+			}
 		case k >= 0 || d.strict:
 			return 0
 		default:
@@ -135,6 +158,9 @@ func (d *plainReader) object(i int, s *plainShape, p unsafe.Pointer) int {
 		}
 		if i == 0 {
 			return 0
+		} else if i+1 < len(text) && text[i] == ',' && text[i+1] == '"' {
+			c, i = '"', i+1
+			continue
 		} else if c, i = d.next(i); c == '}' {
 			return i + 1
 		} else if c != ',' {
@@ -166,7 +192,7 @@ func (d *plainReader) array(i int, s *plainShape, to *plainSlice) int {
 			i = d.value(i, nil, nil)
 		} else {
 			if to.cap == 0 && s.elem.kind == reflect.String {
-				*(*[]string)(unsafe.Pointer(to)) = make([]string, 0, 2)
+				*(*[]string)(unsafe.Pointer(to)) = d.strings.List(2)[:0]
 			} else if to.len == to.cap {
 				reflect.NewAt(s.typ, unsafe.Pointer(to)).Elem().Grow(max(to.len, 4))
 			}

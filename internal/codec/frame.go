@@ -98,7 +98,12 @@ func (r *FormReader) scanFields(payload []byte, at int, v unsafe.Pointer) int {
 	for i := range r.steps {
 		s := &r.steps[i]
 		p := unsafe.Add(v, s.offset)
-		if at+9 <= len(payload) {
+		if s.kind == kindString {
+			if size := r.strings.read(payload[at:], p); size > 0 {
+				at += size
+				continue
+			}
+		} else if at+9 <= len(payload) {
 			if size := scanPlain(s.kind, payload[at:], p); size > 0 {
 				at += size
 				continue
@@ -114,9 +119,7 @@ func (r *FormReader) scanFields(payload []byte, at int, v unsafe.Pointer) int {
 		if err != nil {
 			return 0
 		}
-		if s.kind == kindString && payload[at]-wire.FixStr < 32 {
-			*(*string)(p) = r.strings.Of(payload[at+1 : end])
-		} else if _, err := s.read(payload[at:end], p); err != nil {
+		if _, err := s.read(payload[at:end], p); err != nil {
 			return 0
 		}
 		at = end

@@ -176,9 +176,8 @@ func (r *FormReader) read(t tuple.Tuple, p unsafe.Pointer) error {
 				continue
 			}
 		case kindString:
-			if n := int(b - wire.FixStr); n < 32 {
-				*(*string)(p) = r.strings.Of(src[1 : 1+n])
-				src = src[1+n:]
+			if size := r.strings.read(src, p); size > 0 {
+				src = src[size:]
 				continue
 			}
 		case other:

@@ -12,7 +12,7 @@ import (
 )
 
 func TestStringsThatComeAgainNeedNoMemory(t *testing.T) {
-	var c Strings
+	c := Strings{Blocks: true}
 	for i := range 20_000 { // many share a place
 		want := strings.Repeat("x", i%15) + strconv.Itoa(i%3000)
 		b := []byte(want)
@@ -21,8 +21,43 @@ func TestStringsThatComeAgainNeedNoMemory(t *testing.T) {
 			t.Fatalf("got %q, want %q", got, want)
 		}
 	}
+	for range admitted {
+		c.Of([]byte("web"))
+	}
 	if first := c.Of([]byte("web")); unsafe.StringData(first) != unsafe.StringData(c.Of([]byte("web"))) {
 		t.Error("the string was made twice")
+	}
+}
+
+func TestValuesOfOneBlockLeaveEachOtherAlone(t *testing.T) {
+	c := Strings{Blocks: true}
+	var got, want [][]string
+	for i := range 10_000 {
+		list, copied := c.List(i%6), []string{}
+		for k := range list {
+			text := strings.Repeat("x", (i+k)%70) + strconv.Itoa(i)
+			list[k], copied = c.Of([]byte(text)), append(copied, text)
+		}
+		got, want = append(got, list), append(want, copied)
+		if i > 0 {
+			_ = append(got[i-1], "more")
+		}
+	}
+	if !reflect.DeepEqual(got, want) {
+		t.Error("a later value has changed an earlier one")
+	}
+}
+
+func TestStringsShareBlocksOnlyIfAsked(t *testing.T) {
+	for blocks, want := range map[bool]float64{false: 8, true: 1} {
+		c, id, kept := &Strings{Blocks: blocks}, make([]byte, blockSize/8), make([]string, 8)
+		if got := testing.AllocsPerRun(100, func() {
+			for i := range kept {
+				kept[i] = c.Of(id)
+			}
+		}); got != want {
+			t.Errorf("Blocks %v: %v allocations for 8 strings, want %v", blocks, got, want)
+		}
 	}
 }
 
@@ -38,7 +73,7 @@ func TestListsOfStringsComeBack(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	reader.Use(new(Strings))
+	reader.Use(&Strings{Blocks: true})
 	r := rand.New(rand.NewPCG(1, 2))
 	list := func() []string {
 		if r.IntN(8) == 0 {
@@ -51,7 +86,7 @@ func TestListsOfStringsComeBack(t *testing.T) {
 		return all
 	}
 	for range 1000 {
-		want := value{list(), "name", list()}
+		want := value{list(), strings.Repeat("n", r.IntN(300)), list()}
 		b, _ := form.Write(nil, unsafe.Pointer(&want))
 		var scanned, decoded value
 		if n := reader.Scan(b[:r.IntN(len(b))], unsafe.Pointer(&scanned), make([]uint32, 1)); n != 0 {

@@ -2,6 +2,7 @@ package keyed
 
 import (
 	"reflect"
+	"time"
 	"unsafe"
 )
 
@@ -23,6 +24,25 @@ func memoryOf(value reflect.Type) memory {
 
 // refers reports whether values of a type may have pointers.
 func refers(t reflect.Type) bool { return pointersOf(nil, t, 0) != nil }
+
+// holdsText reports whether a string may be reached from a value of a type. That of a time's zone does not count.
+func holdsText(t reflect.Type, seen map[reflect.Type]bool) (holds bool) {
+	if seen[t] || t == reflect.TypeFor[time.Time]() {
+		return false
+	}
+	switch seen[t] = true; t.Kind() {
+	case reflect.Pointer, reflect.Slice, reflect.Array:
+		return holdsText(t.Elem(), seen)
+	case reflect.Map:
+		return holdsText(t.Key(), seen) || holdsText(t.Elem(), seen)
+	case reflect.Struct:
+		for i := range t.NumField() {
+			holds = holds || holdsText(t.Field(i).Type, seen)
+		}
+		return holds
+	}
+	return t.Kind() > reflect.Complex128
+}
 
 // pointersOf appends where a value at an offset has the pointers that the collector follows.
 func pointersOf(dst []uintptr, t reflect.Type, at uintptr) []uintptr {

@@ -62,6 +62,14 @@ func (s *Store) Used() bool {
 		slices.ContainsFunc(s.of.Unopened(), own)
 }
 
+// HoldsText reports whether the values of an open map may have strings. The store may be nil.
+func (s *Store) HoldsText() bool {
+	if s != nil && s.of != nil {
+		s = s.of
+	}
+	return s != nil && slices.ContainsFunc(s.tables, func(t *Map) bool { return holdsText(t.memory.value, map[reflect.Type]bool{}) })
+}
+
 // Unopened returns the maps that were restored and are not open.
 func (s *Store) Unopened() (names []string) {
 	names = s.disk.unopened()

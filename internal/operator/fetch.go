@@ -96,7 +96,7 @@ func (x *Instance) newFetcher(payload []byte, from tuple.Origin) *fetcher {
 	in := &x.op.Inputs[i]
 	f.tables = x.tablesOf(in, true)
 	keyer := in.Key.Keyer()
-	take, err := in.Type.take(from.Fields, Push{At: func(v Ref) { f.keys.Add(keyer.Text(v)) }}, x.rules, in.Exact)
+	take, err := in.Type.take(from.Fields, Push{At: func(v Ref) { f.keys.Add(keyer.Text(v)) }}, x, in.Exact)
 	if err != nil || len(f.tables) == 0 {
 		return nil
 	}

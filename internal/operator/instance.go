@@ -282,7 +282,7 @@ func (x *Instance) input(i int, f *tuple.Fields) (inlet, error) {
 	in := &x.op.Inputs[i]
 	to := in.Type.fan(x.targets(in.Targets))
 	samplers := x.samplersOf(in)
-	take, err := in.Type.take(f, to.sampled(samplers), x.rules, in.Exact)
+	take, err := in.Type.take(f, to.sampled(samplers), x, in.Exact)
 	if err != nil {
 		return inlet{}, err
 	}
@@ -291,7 +291,7 @@ func (x *Instance) input(i int, f *tuple.Fields) (inlet, error) {
 	}
 	from := inlet{take: take}
 	if x.ids == nil && in.Type.dead == nil {
-		r, _ := in.Type.reader(f, x.rules, in.Exact) // take has made one
+		r, _ := in.Type.reader(f, x, in.Exact) // take has made one
 		if from.batch = x.newBatch(in.Type, r, to); to.Each == nil {
 			from.batch.preload = x.preloader(in)
 		}

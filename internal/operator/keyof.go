@@ -38,7 +38,7 @@ func (x *Instance) keyReader(t tuple.Tuple) func(tuple.Tuple) (string, bool) {
 		if ok = err == nil && k.Form.Decode(encoded, key.UnsafePointer()) == nil; ok {
 			text = keyText(key.Elem())
 		}
-	}}, x.rules, false)
+	}}, x, false)
 	if err != nil {
 		return nil
 	}

@@ -84,7 +84,7 @@ func (x *Instance) EnterStream(name string, f *tuple.Fields, out tuple.Emitter) 
 }
 
 func (x *Instance) entrance(typ *Type, f *tuple.Fields, to Push) (Entrance, error) {
-	take, err := typ.take(f, to, x.rules, false)
+	take, err := typ.take(f, to, x, false)
 	return func(t tuple.Tuple, last lane.Key) error {
 		x.lastKey = last
 		x.setErr(take(t))

@@ -6,6 +6,7 @@ import (
 	"reflect"
 
 	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/internal/keyed"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/tuple"
 )
@@ -20,11 +21,11 @@ func (t *Type) Fields() ([]string, error) {
 }
 
 // take makes the function that decodes tuples with these fields and pushes the values.
-func (t *Type) take(f *tuple.Fields, to Push, under rules.Rules, toExact bool) (func(tuple.Tuple) error, error) {
+func (t *Type) take(f *tuple.Fields, to Push, x *Instance, toExact bool) (func(tuple.Tuple) error, error) {
 	if t.dead != nil {
-		return t.takeDead(f, to, under)
+		return t.takeDead(f, to, x.rules)
 	}
-	r, err := t.reader(f, under, toExact)
+	r, err := t.reader(f, x, toExact)
 	if err != nil {
 		return nil, err
 	}
@@ -38,15 +39,15 @@ func (t *Type) take(f *tuple.Fields, to Push, under rules.Rules, toExact bool) (
 	}, nil
 }
 
-// reader returns one for a single goroutine.
-func (t *Type) reader(f *tuple.Fields, under rules.Rules, toExact bool) (*codec.FormReader, error) {
-	c, err := FormUnder(under, t.Type, toExact)
+// reader returns one for the goroutine of a task. Its strings share blocks unless the task's state could keep one.
+func (t *Type) reader(f *tuple.Fields, x *Instance, toExact bool) (*codec.FormReader, error) {
+	c, err := FormUnder(x.rules, t.Type, toExact)
 	if err != nil {
 		return nil, err
 	}
 	r, err := c.Bind(f)
 	if err == nil {
-		r.Use(new(codec.Strings))
+		r.Use(&codec.Strings{Blocks: x.task != nil && !(*keyed.Store)(x.task.State()).HoldsText()})
 	}
 	return r, err
 }
