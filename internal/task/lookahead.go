@@ -106,6 +106,7 @@ func (l *lookahead) begin() (some bool) {
 	if (l.phase.trial != 0 || l.phase.parked) && l.work.Kind == 0 { // a trial does no more than its proofs need
 		return false
 	}
+	l.calls.Turn()
 	most := l.most
 	if l.cfg.Wake == nil { // calls take no time, and a test is to see frames that are answered in part
 		most = l.calls.InFlight()
@@ -149,6 +150,9 @@ func (l *lookahead) beginNext(in int) bool {
 // tuples back, or they were given up without being executed.
 func (l *lookahead) calledFor(seq msgid.Seq) *lookup.Ticket {
 	p := &l.inputs[l.work.Input]
+	if len(p.begun) <= 1 { // it may have to begin one
+		l.calls.Turn()
+	}
 	for len(p.begun) > 0 || l.beginNext(int(l.work.Input)) {
 		if b := &p.begun[0]; b.seq == seq && b.source == l.work.Frame.Incarnation {
 			return b.ticket

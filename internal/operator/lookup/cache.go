@@ -6,7 +6,7 @@ import (
 )
 
 // A cache holds calls by key: all that are under way, and up to size that have an answer. When it is full, the answer
-// that was used longest ago goes. A cache of size 0 holds none.
+// that was used longest ago goes. A cache of size 0 holds none. It is for the goroutine of the task.
 type cache struct {
 	size int
 	keep time.Duration
@@ -16,13 +16,13 @@ type cache struct {
 }
 
 // find returns the call of a key; nil if there is none, or its answer is too old.
-func (c *cache) find(key []byte, now func() time.Time) *Call {
+func (c *cache) find(key []byte, now time.Time) *Call {
 	call := c.entries[string(key)]
 	switch {
 	case call == nil:
 		return nil
 	case call.place == nil:
-	case now().Sub(call.came) >= c.keep:
+	case now.Sub(call.came) >= c.keep:
 		c.remove(call)
 		return nil
 	default:
@@ -43,7 +43,7 @@ func (c *cache) expect(call *Call) {
 }
 
 // settle keeps a call that has an answer, and forgets one that has failed.
-func (c *cache) settle(call *Call, now func() time.Time) {
+func (c *cache) settle(call *Call) {
 	if c.entries[call.key] != call {
 		return
 	}
@@ -51,7 +51,7 @@ func (c *cache) settle(call *Call, now func() time.Time) {
 		delete(c.entries, call.key)
 		return
 	}
-	call.came, call.place = now(), c.used.PushFront(call)
+	call.place = c.used.PushFront(call)
 	if c.used.Len() > c.size {
 		c.remove(c.used.Back().Value.(*Call))
 	}

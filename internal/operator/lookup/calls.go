@@ -45,13 +45,17 @@ type Calls struct {
 	retries atomic.Uint64
 	workers sync.WaitGroup
 
+	cache cache
+	time  time.Time   // by which answers age; zero: see Turn
+	news  atomic.Bool // there are calls in fresh
+
 	mu      sync.Mutex
 	queue   list.List // of the calls that wait for a worker; the task bounds it, see Ahead
 	working int
 	pausing map[*Call]*time.Timer
 	settled []*Call // have their results, and are not done yet; see gather
 	flusher *time.Timer
-	cache   cache
+	fresh   []*Call // have their results, and the cache does not know that yet
 }
 
 // A Call is the question for one value, with all its tries.
@@ -112,28 +116,42 @@ func (c *Calls) InFlight() int { return c.of.InFlight }
 // Retries returns how many tries have followed an error of a value.
 func (c *Calls) Retries() uint64 { return c.retries.Load() }
 
+// Turn has the next Find read the clock. The task calls it before it begins some tuples in a row.
+func (c *Calls) Turn() { c.time = time.Time{} }
+
 // Find returns the call of a key, if the cache has one that is under way or is kept.
 func (c *Calls) Find(key []byte) *Call {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.cache.find(key, c.now)
+	if c.cache.size == 0 {
+		return nil
+	}
+	if c.news.Load() {
+		c.mu.Lock()
+		for _, call := range c.fresh {
+			c.cache.settle(call)
+		}
+		c.fresh = nil
+		c.news.Store(false)
+		c.mu.Unlock()
+		c.Turn()
+	}
+	if c.time.IsZero() {
+		c.time = c.now()
+	}
+	return c.cache.find(key, c.time)
 }
 
 // Begin begins a call of f. With a cache it returns the call of the same key instead, if that is under way or is kept.
 func (c *Calls) Begin(key []byte, f func(context.Context) (any, error)) *Call {
-	c.mu.Lock()
-	if call := c.cache.find(key, c.now); call != nil {
-		c.mu.Unlock()
+	c.Turn()
+	if call := c.Find(key); call != nil {
 		return call
 	}
 	call := &Call{f: f, key: string(key), queued: c.wake != nil}
-	c.cache.expect(call)
-	if call.queued {
+	if c.cache.expect(call); call.queued {
+		c.mu.Lock()
+		defer c.mu.Unlock()
 		c.queue.PushBack(call)
 		c.hire()
-	}
-	c.mu.Unlock()
-	if call.queued {
 		return call
 	}
 	if c.complete(call); c.Slow != nil {
@@ -281,7 +299,10 @@ func (c *Calls) attempt(call *Call) (pause time.Duration, settled bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	call.f, call.answer, call.err = nil, o.answer, o.err
-	c.cache.settle(call, c.now)
+	if c.of.CacheSize > 0 {
+		call.came, c.fresh = c.now(), append(c.fresh, call)
+		c.news.Store(true)
+	}
 	return 0, true
 }
 

@@ -123,6 +123,20 @@ func TestCloseIsPrompt(t *testing.T) {
 	})
 }
 
+func TestAnAnswerAgesFromTurnToTurn(t *testing.T) {
+	started(t, Settings{InFlight: 1, Timeout: time.Hour, CacheSize: 1, CacheFor: time.Minute}, func(t *testing.T, c *Calls) {
+		key := []byte("a")
+		call := c.Begin(key, fine)
+		if pass(time.Minute - 1); c.Find(key) != call {
+			t.Error("the answer is gone early")
+		}
+		pass(1)
+		if c.Turn(); c.Find(key) != nil {
+			t.Error("the answer is used after its time")
+		}
+	})
+}
+
 func TestCache(t *testing.T) {
 	started(t, Settings{InFlight: 4, Timeout: time.Hour, CacheSize: 2, CacheFor: time.Minute}, func(t *testing.T, c *Calls) {
 		var made atomic.Int64
