@@ -280,7 +280,8 @@ func (w *txnWriter) explainWrite(doing string, err error) error {
 		remedy = fmt.Sprintf("the transaction took longer than the sink's Timeout of %v, or another producer has claimed the id %s. "+
 			"If this repeats, raise Timeout, or give one of the two topologies another name or IDPrefix", w.timeout, w.id)
 	case kerr.InvalidProducerIDMapping:
-		remedy = "the brokers forget an id that is idle for transactional.id.expiration.ms, so the task claims it again"
+		remedy = fmt.Sprintf("the brokers have forgotten the id %s, which was idle for transactional.id.expiration.ms, or another producer has claimed it. "+
+			"The task claims it again. If this repeats, give one of the two topologies another name or IDPrefix", w.id)
 	case kerr.InvalidTransactionTimeout:
 		class, remedy = bolt.Permanent, fmt.Sprintf("the sink's Timeout is %v: lower it, or raise the brokers' transaction.max.timeout.ms", w.timeout)
 	case kerr.UnsupportedVersion, kerr.UnsupportedForMessageFormat, kerr.UnsupportedCompressionType:

@@ -51,7 +51,7 @@ func (w *txnWriter) readPosition(ctx context.Context) (position string, err erro
 	if err != nil {
 		return "", w.explainPositions(err)
 	}
-	for _, r := range s.undecided {
+	if r := s.open(); r != nil {
 		if r.ProducerID == w.now.producer && r.ProducerEpoch >= w.now.number {
 			return "", w.explainWrite("claim the transactional id "+w.id, kerr.ProducerFenced)
 		}
@@ -95,6 +95,17 @@ type positionSearch struct {
 	id        string
 	undecided map[int64]*kgo.Record // by producer: its record whose marker has not come yet
 	committed *kgo.Record
+}
+
+// open returns the last record without a marker; nil if there is none behind the committed one. An earlier one was
+// decided before that was written: a replica that was away for longer than markers are kept has missed its marker.
+func (s *positionSearch) open() (last *kgo.Record) {
+	for _, r := range s.undecided {
+		if (s.committed == nil || r.Offset > s.committed.Offset) && (last == nil || r.Offset > last.Offset) {
+			last = r
+		}
+	}
+	return last
 }
 
 func (s *positionSearch) see(r *kgo.Record) {

@@ -15,6 +15,10 @@ type backlogGauge struct {
 	since   time.Duration
 	done    int64 // the progress then
 	records int   // since then
+
+	// The lag seems to shrink until the next listing, although records come. So the greatest counts for that long.
+	peak   int64
+	peakAt time.Duration
 }
 
 // took counts the records of a turn. It reports whether a period has ended with a backlog.
@@ -26,11 +30,13 @@ func (g *backlogGauge) took(records int, now time.Duration, done int64, lag func
 	}
 	fast := float64(g.records) >= backlogRate*period.Seconds()
 	progress := done - g.done
-	if *g = (backlogGauge{since: now, done: done}); !fast {
+	if g.since, g.done, g.records = now, done, 0; !fast {
 		return false
 	}
-	left := lag()
-	return left > 0 && float64(left)*period.Seconds() >= float64(progress)*backlogTime.Seconds()
+	if left := lag(); left >= g.peak || now-g.peakAt > listEvery {
+		g.peak, g.peakAt = left, now
+	}
+	return g.peak > 0 && float64(g.peak)*period.Seconds() >= float64(progress)*backlogTime.Seconds()
 }
 
 // readable returns the lag without that of quiet partitions. Their records wait, as those behind an open transaction do.

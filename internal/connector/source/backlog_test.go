@@ -28,6 +28,27 @@ func TestOnlyAFastTaskFarBehindHasABacklog(t *testing.T) {
 	}
 }
 
+func TestABacklogLastsBetweenListings(t *testing.T) {
+	const rate, behind = 100_000, 70_000
+	var g backlogGauge
+	var done, end int64
+	var last time.Duration
+	for now := time.Duration(0); now <= 8*time.Second; now += time.Millisecond {
+		if done += rate / 1000; now%listEvery == 0 && now <= 4*time.Second { // then the job has caught up
+			end = done + behind
+		}
+		if g.took(rate/1000, now, done, func() int64 { return max(0, end-done) }) {
+			if now-last > backlogEvery {
+				t.Errorf("no report from %v to %v", last, now)
+			}
+			last = now
+		}
+	}
+	if last < 4*time.Second || last > 5*time.Second {
+		t.Errorf("the last report came at %v, want within a second of the last listing", last)
+	}
+}
+
 func TestRecordsThatCannotBeReadAreNoBacklog(t *testing.T) {
 	of := table{all: []*partition{{lag: 5}, {lag: 1_000_000, caughtUp: true}}}
 	if lag := of.readable(); lag != 5 {
