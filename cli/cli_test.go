@@ -308,7 +308,7 @@ func interrupted(t *testing.T, name, limit string) string {
 func TestCompleteAlready(t *testing.T) {
 	suite.System(t)
 	dir := t.TempDir()
-	for i, want := range []string{"complete  squares in ", "complete  squares was complete already: an earlier run has ended it"} {
+	for i, want := range []string{"complete  squares in ", "complete  squares was resumed, and no tuple was left"} {
 		out, err := program(t, "squares", "--dir", dir).CombinedOutput()
 		if err != nil || !strings.Contains(string(out), want) {
 			t.Errorf("run %d: %v, want %q:\n%s", i+1, err, want, out)

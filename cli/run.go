@@ -97,7 +97,7 @@ func (p *Program) run(ctx context.Context, l *line, out, complaints io.Writer) e
 	case tuple && report != nil && s.moves && !report.Moved: // so has that of a move
 		return err
 	case tuple && errors.Is(err, local.ErrSaved):
-		return fmt.Errorf("%w\nnothing is lost: repair the program and run the same command again, which goes on at that tuple; the repair may change the graph", err)
+		return fmt.Errorf("%w\nnothing is lost: repair the program and run the same command again, which goes on at that tuple; the repair may change the graph as an upgrade may", err)
 	case errors.Is(err, local.ErrSaved):
 		return fmt.Errorf("%w\nthe state is saved: the next run may be a changed program", err)
 	case tuple && l.drain:
@@ -349,11 +349,11 @@ func (s *story) event(e askback.Event) {
 func (s *story) summary(name string, r *askback.Report) {
 	total := r.Totals()
 	if r.Resumed && total.Consumed+total.Emitted == 0 {
-		s.line("complete", "%s was complete already: an earlier run has ended it, and nothing was left to do; begin anew in another directory", name)
-		return
+		s.line("complete", "%s was resumed, and no tuple was left; to run it again, begin anew in another directory", name)
+	} else {
+		s.line("complete", "%s in %.2f s · %d tasks killed, %d recoveries · missed %d, replayed %d",
+			name, r.Elapsed.Seconds(), r.Kills, len(r.Recoveries), total.Missed, total.Replayed)
 	}
-	s.line("complete", "%s in %.2f s · %d tasks killed, %d recoveries · missed %d, replayed %d",
-		name, r.Elapsed.Seconds(), r.Kills, len(r.Recoveries), total.Missed, total.Replayed)
 	s.lost(r)
 }
 
