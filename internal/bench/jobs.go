@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"maps"
 	"math"
 	"os/exec"
 	"slices"
@@ -166,10 +165,5 @@ func (r Jobs) encode(w io.Writer) error {
 }
 
 func (r *Jobs) print(p *rig.Page) {
-	all := r.scores()
-	for _, name := range slices.Sorted(maps.Keys(r.Errors)) {
-		all = append(all, score{What: name, Why: r.Errors[name]})
-	}
-	printScores(p, all)
-	p.Line("%s", report.Origin(r.Machine, r.Commit))
+	printResults(p, r.scores(), r.Errors, report.Origin(r.Machine, r.Commit))
 }

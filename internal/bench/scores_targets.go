@@ -90,11 +90,11 @@ func strategies(group, workload string) []target {
 
 func nexmarkRows() (rows []target) {
 	all := target{group: "nexmark", what: "÷ Flink, geometric mean of these", must: 5, goal: 10, of: func(rates []float64) float64 {
-		sum := 0.0
-		for i := 0; i < len(rates); i += 2 {
-			sum += math.Log(rates[i] / rates[i+1])
+		var ratios []float64
+		for pair := range slices.Chunk(rates, 2) {
+			ratios = append(ratios, pair[0]/pair[1])
 		}
-		return math.Exp(2 * sum / float64(len(rates)))
+		return geometricMean(ratios)
 	}}
 	for _, q := range queries {
 		r := ratio("nexmark", q+" ÷ Flink", 3, 5, "nexmark-"+q+" backtrack", "nexmark-"+q+" flink chained")

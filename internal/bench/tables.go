@@ -160,10 +160,14 @@ func (r Tables) encode(w io.Writer) error {
 }
 
 func (r *Tables) print(p *rig.Page) {
-	all := r.scores()
-	for _, name := range slices.Sorted(maps.Keys(r.Errors)) {
-		all = append(all, score{What: name, Why: r.Errors[name]})
+	printResults(p, r.scores(), r.Errors, report.Origin(r.Machine, r.Commit))
+}
+
+// printResults prints some rows, one for each measurement that has failed, and where they were measured.
+func printResults(p *rig.Page, all []score, failed map[string]string, origin string) {
+	for _, name := range slices.Sorted(maps.Keys(failed)) {
+		all = append(all, score{What: name, Why: failed[name]})
 	}
 	printScores(p, all)
-	p.Line("%s", report.Origin(r.Machine, r.Commit))
+	p.Line("%s", origin)
 }
