@@ -29,7 +29,7 @@ A worker has no port: its supervisor has the metrics of its tasks, half a second
   ` + "`idle`" + ` without input, and ` + "`restoring`" + ` from its loss until it has caught up. Otherwise it waits: for a target that has too much to consume (` + "`credit`" + `) or
   stores no snapshot (` + "`retention`" + `), for its task log (` + "`log`" + `), for a system outside (` + "`outage`" + `), or with input that it may not consume yet, since a tuple
   before it is missing or another input is behind (` + "`input`" + `). A wait of 10 s is a problem of the same kind. ` + "`askback describe`" + ` names the target.
-- **Cost.** Nothing is counted for a tuple; figures are read when a scrape comes. [Measured cost](performance.md#cluster).
+- **Cost.** Nothing is counted for a tuple; figures are read when a scrape comes.
 - **Cardinality.** There are about %d series for each task, %d for each worker and %d for each topology. None is for a key. Operators are
   named by the program, so the topology bounds the series.
 - **Channels** have metrics only for scrapes of ` + "`/metrics?channels`" + ` (in the configuration of Prometheus ` + "`params: {channels: [\"\"]}`" + `), since there are two series for each
