@@ -32,6 +32,7 @@ type txnWriter struct {
 
 	client  *kgo.Client     // nil before Claim
 	checked map[string]bool // topics of records
+	listed  map[string]bool // see awaitListed
 	batch   []kgo.Record
 	now     epoch // of the transaction that is under way
 	open    bool  // the brokers may have that transaction
@@ -70,7 +71,7 @@ func (w *txnWriter) Claim(ctx context.Context) (position string, err error) {
 	if w.client, err = w.config.client(w.options()...); err != nil {
 		return "", bolt.Permanent(fmt.Errorf("kafka: %w", err))
 	}
-	w.checked, w.facts = map[string]bool{}, map[string]topicFacts{}
+	w.checked, w.listed, w.facts = map[string]bool{}, map[string]bool{}, map[string]topicFacts{}
 	replicas := 1
 	if w.topic != "" {
 		if replicas, err = w.checkTopic(ctx, w.topic); err != nil {
@@ -195,8 +196,27 @@ func (w *txnWriter) produce(ctx context.Context, records []outgoing, position st
 		return w.explainWrite("write to "+w.describeTopics(), err)
 	}
 	w.pending.Wait() // Flush does not wait for a record that the client refuses at once
-	clear(w.batch)
-	return w.explainWrite("write to topic "+w.failed, w.failure)
+	defer clear(w.batch)
+	if w.failure != nil || w.atLeastOnce {
+		return w.explainWrite("write to topic "+w.failed, w.failure)
+	}
+	return w.awaitListed(ctx)
+}
+
+// awaitListed waits until the client lists the partitions that it has written to. It sends the first records of
+// a topic a moment before that. If it finds no such partition at a commit, it aborts, and reports a success.
+func (w *txnWriter) awaitListed(ctx context.Context) error {
+	for i := range w.batch {
+		r := &w.batch[i]
+		for (i == 0 || r.Topic != w.batch[i-1].Topic) && !w.listed[r.Topic] {
+			if leader, _, _ := w.client.PartitionLeader(r.Topic, r.Partition); leader >= 0 {
+				w.listed[r.Topic] = true
+			} else if err := retry.Sleep(ctx, time.Millisecond); err != nil {
+				return w.explainWrite("find the partitions of topic "+r.Topic, err)
+			}
+		}
+	}
+	return nil
 }
 
 func (w *txnWriter) describeTopics() string {

@@ -1,0 +1,44 @@
+package kafka
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/askback/askback/bolt"
+)
+
+func TestNoCommitBeforeTheClientListsItsPartitions(t *testing.T) {
+	client, err := kgo.NewClient() // it connects only for a request
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+	defer cancel()
+	w := &txnWriter{client: client, listed: map[string]bool{"old": true}, batch: []kgo.Record{{Topic: "old"}}}
+	if err := w.awaitListed(ctx); err != nil {
+		t.Errorf("a topic that is listed: %v", err)
+	}
+	w.batch = append(w.batch, kgo.Record{Topic: "new"})
+	if err := w.awaitListed(ctx); !bolt.IsOutage(err) {
+		t.Errorf("a topic that is not listed: %v, want an outage", err)
+	}
+}
+
+func TestOnlyAPositionBehindTheCommittedOneHangs(t *testing.T) {
+	s := positionSearch{undecided: map[int64]*kgo.Record{7: {Offset: 2}}}
+	if r := s.open(); r == nil {
+		t.Error("the only position has no marker, and does not hang")
+	}
+	s.committed = &kgo.Record{Offset: 4}
+	if r := s.open(); r != nil {
+		t.Errorf("the position at %d hangs, although a later one is committed", r.Offset)
+	}
+	s.undecided[8], s.undecided[9] = &kgo.Record{Offset: 6}, &kgo.Record{Offset: 5}
+	if r := s.open(); r == nil || r.Offset != 6 {
+		t.Errorf("got %v, want the position at 6", r)
+	}
+}
