@@ -190,17 +190,18 @@ func (r *running) stop(t *testing.T) {
 	}
 }
 
+func (r *running) ended() bool {
+	select {
+	case <-r.done:
+		return true
+	default:
+		return false
+	}
+}
+
 func (r *running) await(t *testing.T, holds func() bool) {
 	t.Helper()
-	ended := func() bool {
-		select {
-		case <-r.done:
-			return true
-		default:
-			return false
-		}
-	}
-	if !suite.Eventually(time.Millisecond, func() bool { return holds() || ended() || t.Failed() }) || !holds() {
+	if !suite.Eventually(time.Millisecond, func() bool { return holds() || r.ended() || t.Failed() }) || !holds() {
 		r.crash()
 		t.Fatalf("the condition does not hold; the run has ended with: %v", r.err)
 	}
@@ -214,22 +215,37 @@ func TestRandomQueriesThroughALife(t *testing.T) {
 		in := &tape{log: transactions(r, phases*each, 60, 20+r.Int64N(60))}
 		copied, mirrored := newReplica(t)
 		var version int64
-		var more int
-		onDisk := r.IntN(2) == 0
-		for phase := range phases {
-			top, own := stream.New("life"), version
+		var more, before int
+		var top *stream.Topology
+		var results []bag
+		onDisk, parked := r.IntN(2) == 0, false
+		begin := func() *running {
+			top = stream.New("life")
 			if onDisk {
 				top.OnDisk(disk.New(16 << 20))
 			}
+			own := version
 			q := compose(seed, stream.From(top, "in", in), &own, depth, more)
 			mirrored(q.table)
-			results := q.results(in.log)
+			results = q.results(in.log)
 			copied.allow(results)
-			run := start(t, top, askback.WithDir(dir))
+			return start(t, top, askback.WithDir(dir))
+		}
+		for phase := range phases {
+			run := begin()
 			last := int64((phase+1)*each - 1)
 			end := slices.IndexFunc(in.log, func(e edit) bool { return e.Transaction == last && e.Ends }) + 1
 			in.released.Store(int64(end))
-			run.await(t, func() bool { return run.kill.Load() != nil })
+			begun := func() bool { return run.kill.Load() != nil }
+			run.await(t, func() bool { return begun() || run.ended() })
+			// A park may leave tuples in flight that tie steps to their tasks. The remedy must work.
+			if parked && more != before && run.ended() && strings.Contains(fmt.Sprint(run.err), "keep the number of tasks for this start") {
+				t.Logf("phase %d keeps its tasks: %v", phase, run.err)
+				more = before
+				run = begin()
+			}
+			run.await(t, begun)
+			before, parked = more, false
 			tasks := run.kill.Load().Plan().Tasks
 			run.kill.Load().Kill(tasks[r.IntN(len(tasks))].Alias)
 			run.await(t, func() bool { return copied.shows(results[last]) })
@@ -243,6 +259,7 @@ func TestRandomQueriesThroughALife(t *testing.T) {
 				if _, err := askback.Run(t.Context(), top, askback.WithDir(dir), askback.WithPark()); err != nil {
 					t.Fatal(err)
 				}
+				parked = true
 			default:
 				run.stop(t)
 			}
