@@ -151,8 +151,9 @@ func dsn(host string) string {
 // port is part of the socket's name only.
 const port = 5432
 
-// Kill kills the server, as kill -9 does. Its sessions notice and end by themselves. Killing a dead one is allowed.
-func (s *Server) Kill() { s.postgres.End(syscall.SIGKILL) }
+// Kill kills the server and its sessions, as kill -9 does. Killing a dead one is allowed. Not each session
+// would end by itself: one that makes a replication slot waits for ever, and no new server starts beside it.
+func (s *Server) Kill() { s.postgres.KillWithChildren() }
 
 // Stop ends the server at once, and returns when its sessions have ended too.
 func (s *Server) Stop() { s.postgres.End(syscall.SIGQUIT) }

@@ -6,6 +6,7 @@ import (
 
 	_ "github.com/jackc/pgx/v5/stdlib"
 
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/pgtest"
 	"github.com/askback/askback/internal/testkit/suite"
 )
@@ -44,5 +45,26 @@ func TestKill(t *testing.T) {
 	defer other.Close()
 	if _, err := other.Exec("CREATE TABLE words (word text)"); err != nil {
 		t.Error(err)
+	}
+}
+
+// A session in a loop does not notice the end of its server, like one that makes a replication slot.
+func TestKillEndsSessionsThatDoNotNotice(t *testing.T) {
+	suite.System(t)
+	pg := pgtest.Start(t)
+	db := must.Get(sql.Open("pgx", pg.DSN()))
+	defer db.Close()
+	ended := make(chan error, 1)
+	go func() {
+		_, err := db.Exec("DO $$ BEGIN LOOP END LOOP; END $$")
+		ended <- err
+	}()
+	for running := false; !running; {
+		must.Do(t, db.QueryRow("SELECT count(*) > 0 FROM pg_stat_activity WHERE query LIKE 'DO %'").Scan(&running))
+	}
+	pg.Kill()
+	pg.Again()
+	if <-ended == nil {
+		t.Error("an endless statement has succeeded")
 	}
 }
