@@ -249,11 +249,14 @@ func (o *output) Commit() error {
 		return err
 	}
 	for i := range o.state.Closed {
-		if err := o.publish(o.state.Closed[i:]); err != nil {
+		if err := o.publishClaimed(o.state.Closed[i:]); err != nil {
 			return err
 		}
 	}
 	if err := o.syncFolders(o.state.Closed); err != nil {
+		return err
+	}
+	if _, err := o.checkOwner(); err != nil { // see checkOvertaken
 		return err
 	}
 	o.state.Closed = nil
@@ -415,7 +418,10 @@ func (o *output) sweep(entries []string, cells ...int) error {
 		names := o.namesFor(cell)
 		for _, name := range entries {
 			// A file of a higher incarnation is in use: then this one is the paused predecessor.
-			_, by, staged := names.parseStaged(name)
+			part, by, staged := names.parseStaged(name)
+			if name == o.claimOf(part) && part >= o.state.Part && !o.fresh() { // another job may be publishing
+				continue
+			}
 			if staged && by <= names.incarnation && !among(covered, name) && !slices.Contains(o.state.Spared, name) {
 				if err := o.remove("remove leftover", name); err != nil {
 					return err

@@ -250,7 +250,7 @@ func (o *output) Seize(context.Context) (map[int]string, error) {
 			return nil, err
 		}
 	}
-	if err := o.syncDir(); err != nil {
+	if err := cmp.Or(o.syncDir(), o.checkOvertaken(s)); err != nil {
 		return nil, err
 	}
 	// The receipt counts the parts that were taken away. That of cell 0 may be of the lone series.
@@ -272,6 +272,26 @@ func (o *output) Seize(context.Context) (map[int]string, error) {
 	}
 	o.remind()
 	return marks, o.renumber(s.top)
+}
+
+// checkOvertaken refuses cells in which the earlier job has published between the survey and the notes of
+// ownership. That job reads its note after it has published, so one of the two sees the other.
+func (o *output) checkOvertaken(s inventory) error {
+	if o.Pending.Again || o.single {
+		return nil
+	}
+	for _, cell := range s.cells {
+		_, receipt, err := o.cell(cell)
+		if err != nil {
+			return err
+		}
+		names := o.namesFor(cell)
+		was, _, _ := names.parseStaged(s.receipts[cell])
+		if part, _, _ := names.parseStaged(receipt); part > was {
+			return o.Older(fmt.Sprintf("directory %s has just published part %d", o.dir, part))
+		}
+	}
+	return nil
 }
 
 // renumber goes on above all parts of the earlier plans, since any key may have come from another task.
