@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -102,9 +103,20 @@ func TestMirrorLacksEarlierRows(t *testing.T) {
 		putRows(b, from, 0, "b=1")
 		r.launch(mirroring(b, from, rowSink(b, other))).fails("topic "+other+" does not have the rows", "--drop-state out-rows")
 		r.more = []askback.Option{askback.WithDropState("out-rows")}
-		r.launch(mirroring(b, from, rowSink(b, other))).until("all rows are written", func() bool { return len(b.Committed(other)) == 3 })
+		// The round that has failed may have had b, or been the empty one that follows a deploy.
+		has := func(want ...string) func() bool {
+			return func() bool {
+				var got []string
+				for _, record := range b.Committed(other) {
+					got = append(got, fmt.Sprintf("%s=%s", record.Key, record.Value))
+				}
+				slices.Sort(got)
+				return slices.Equal(got, want) || slices.Equal(got, append(want, "b=1"))
+			}
+		}
+		r.launch(mirroring(b, from, rowSink(b, other))).until("all rows are written", has("a=1", "b=1"))
 		putRows(b, from, 0, "a")
-		r.until("it goes on", func() bool { return len(b.Committed(other)) == 4 })
+		r.until("it goes on", has("a=", "a=1", "b=1"))
 		r.stop()
 	})
 }
