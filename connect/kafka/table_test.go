@@ -202,7 +202,15 @@ func reloadsAfterAbsence(t *testing.T, b *kafkatest.Broker) {
 		time.Sleep(100 * time.Millisecond)
 		b.Fake.Compact()
 	}
-	w.topic(b, topic).was("a=1 b=1", "b=1 c=1")
+	for { // on a busy machine the load itself may outlast the tombstones, and is rightly refused
+		began := time.Now()
+		w.topic(b, topic).until("it has loaded the table again, or fails", func() bool { return w.over() || len(w.rounds()) > 1 })
+		if !w.over() || time.Since(began) < 5*time.Second {
+			break
+		}
+		w.fails("has been loading for longer")
+	}
+	w.was("a=1 b=1", "b=1 c=1")
 }
 
 // A row is replaced and compacted after the ends were taken. The first round must not lack it.
