@@ -22,6 +22,7 @@ type Health struct {
 type probed struct {
 	nc     atomic.Pointer[nats.Conn] // nil before Run
 	answer atomic.Pointer[error]     // of nimbus to the last request to join; nil: none yet
+	dial   atomic.Pointer[error]     // of the last dial that has failed; nil: none has
 }
 
 // Health reports whether this supervisor is ready: it is connected, and nimbus has let it join. Workers that do not run make it no less

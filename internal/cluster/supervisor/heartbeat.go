@@ -135,15 +135,28 @@ func (s *Supervisor) join(ctx context.Context) {
 	}
 }
 
-// complain logs why this host has not joined: no nimbus answers, or NATS lacks what the cluster needs. A reason is logged once
-// in a row; the last one is given and returned.
+// complain logs why this host has not joined: it cannot connect, no nimbus answers, or NATS lacks what the cluster needs. A reason
+// is logged once in a row; the last one is given and returned.
 func (s *Supervisor) complain(ctx context.Context, err error, last string) string {
-	if lack := natscluster.OpenReader(s.nc, s.subjects).Check(ctx); errors.Is(lack, natscheck.ErrNoJetStream) {
+	what := "no nimbus answers this supervisor, waiting"
+	if !s.nc.IsConnected() {
+		what, err = "no NATS server that can be used, waiting", cmp.Or(s.connectError(), err)
+	} else if lack := natscluster.OpenReader(s.nc, s.subjects).Check(ctx); errors.Is(lack, natscheck.ErrNoJetStream) {
 		err = lack
 	}
 	text := err.Error()
 	if ctx.Err() == nil && text != last {
-		s.cfg.Log.Warn("no nimbus answers this supervisor, waiting", zap.Error(err))
+		s.cfg.Log.Warn(what, zap.Error(err))
 	}
 	return text
+}
+
+// connectError returns why the last attempt to connect has failed, or nil. The client keeps the error of a handshake or a
+// login, and passes that of a dial only to its handler.
+func (s *Supervisor) connectError() error {
+	err := s.nc.LastError()
+	if dial := s.probed.dial.Load(); err == nil && dial != nil {
+		err = *dial
+	}
+	return natscheck.Refusal(s.servers, err)
 }

@@ -151,6 +151,7 @@ func (s *Supervisor) connect() (err error) {
 	}
 	s.nc, err = c.Connect("supervisor "+s.cfg.Name, s.user, nats.RetryOnFailedConnect(true),
 		nats.ConnectHandler(again), nats.ReconnectHandler(again),
+		nats.ReconnectErrHandler(func(_ *nats.Conn, err error) { s.probed.dial.Store(&err) }),
 		nats.DisconnectErrHandler(func(_ *nats.Conn, err error) {
 			s.cfg.Log.Warn("NATS is away", zap.Error(err))
 		}),
