@@ -47,7 +47,8 @@ func authSecretsCommand() *cobra.Command {
 		Use: "secrets DIR", Short: "Print the Kubernetes Secrets for the Helm chart of a cluster",
 		Long: `Secrets prints three Secrets from a directory that "init --kubernetes" has made: for the servers, the nimbuses and the
 supervisors, each with the files of that role. The offline keys and people's credentials are in none. Apply them again after
-add, renew and revoke. Kubectl needs --server-side, because the servers' Secret is too large for its annotation.`,
+add, renew and revoke. Kubectl needs --server-side, because the servers' Secret is too large for its annotation. If it
+says that the type is immutable, the release has the keys of another directory.`,
 		Example: "  " + use,
 		Args:    exactly(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

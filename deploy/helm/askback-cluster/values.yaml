@@ -26,18 +26,22 @@ podMonitor:
 #   args                       more flags, as in docs/settings.md
 #   env, volumeMounts          as in a container's spec
 #   podAnnotations, podLabels
-#   volumes, nodeSelector, tolerations, affinity, priorityClassName, serviceAccountName,
-#   topologySpreadConstraints  as in a pod's spec; the last replaces the chart's own
+#   volumes, nodeSelector, tolerations, priorityClassName, serviceAccountName
+#                              as in a pod's spec
+#   affinity                   adds to the chart's own, which keeps the role's pods on different nodes
+#   topologySpreadConstraints  replaces the chart's own, which spreads them over zones
 # Write limits.memory in Mi or Gi.
 
 server:
   replicas: 3 # 1, 3 or 5, as in "askback auth init --server-pods"; it cannot change later
+  # true lets servers share a node, for a trial. The loss of that node then stops the cluster, and can lose the newest writes.
+  shareNodes: false
   resources:
     requests:
       cpu: 500m
     limits:
       memory: 2Gi
-  # Kubernetes refuses to change these values in an upgrade.
+  # These values apply to new claims. The page shows how to enlarge the others.
   persistence:
     size: 20Gi
     storageClass: "" # the cluster's default

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -61,6 +62,9 @@ func (r Release) Fit(o *Options, servers, supervisors int) error {
 // Secrets returns the manifest of the Kubernetes Secrets of a release, from the directory that Init
 // made for it: one for each role, with the files of that role. People's credentials and the offline
 // keys are in none.
+//
+// Their type names the authority. Kubernetes never changes a Secret's type, so it refuses to replace
+// the keys of a cluster with those of another Init.
 func Secrets(dir string) ([]byte, error) {
 	text, err := os.ReadFile(filepath.Join(dir, releaseFile))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -86,6 +90,7 @@ func Secrets(dir string) ([]byte, error) {
 		}
 		secrets = append(secrets, map[string]any{
 			"apiVersion": "v1", "kind": "Secret", "data": data,
+			"type":     fmt.Sprintf("askback/keys-of-cluster-%.4x", sha256.Sum256(data[caFile])),
 			"metadata": map[string]string{"namespace": r.Namespace, "name": r.Name + "-" + role},
 		})
 	}

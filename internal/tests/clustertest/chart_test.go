@@ -26,6 +26,12 @@ func TestChart(t *testing.T) {
 		must.Do(t, r.ns.Admit(workload))
 	}
 	r.refusesBadValues()
+	const fields = `-ojsonpath={.spec.template.spec.containers[0].readinessProbe.initialDelaySeconds} {.spec.ports[*].appProtocol}`
+	for object, want := range map[string]string{"statefulset/askback-server": "30", "service/askback-server": "tcp tcp"} {
+		if got := strings.TrimSpace(r.ns.Must(r.ns.Kubectl("get", object, fields))); got != want {
+			t.Errorf("%s has %q, want %q", object, got, want)
+		}
+	}
 	r.survives()
 	r.spreads()
 }
@@ -40,7 +46,8 @@ func (r *release) refusesBadValues() {
 		"supervisor.resources.limits.memory=2G":  "memory",
 		"supervisor.resources.limits.memory=2e9": "memory",
 		"probes.port=4222":                       "must differ",
-		"image.tag=":                             "set image.repository and image.tag",
+		"supervisor.dataVolume.persistentVolumeClaim.claimName=one": "use ephemeral",
+		"image.tag=": "set image.repository and image.tag",
 	} {
 		if _, err := r.ns.Helm("upgrade", "askback", r.chart, "--reuse-values", "--set", value); err == nil ||
 			!strings.Contains(strings.Replace(err.Error(), value, "", 1), want) {
@@ -49,6 +56,11 @@ func (r *release) refusesBadValues() {
 	}
 	r.shell("askback auth add keys askback-supervisor-16 && askback auth secrets keys | kubectl apply --server-side -f -")
 	r.upgrade("--dry-run=server", "--set=supervisor.replicas=17")
+
+	_, err := r.ns.Helm("upgrade", "askback", r.chart, "--reuse-values", "--set=server.persistence.size=40Gi")
+	r.shell(between(r.t, fmt.Sprint(err), `run "`, `"`) + " --wait=false")
+	r.ns.Must(r.ns.Kubectl("patch", "statefulset/askback-server", "--type=merge", "-p", `{"metadata": {"finalizers": null}}`)) // as the garbage collector would
+	r.upgrade("--set=server.persistence.size=40Gi")
 }
 
 // survives runs a job through a kill, a lost volume, and a restart of all pods with new keys.
@@ -64,6 +76,12 @@ func (r *release) survives() {
 	for _, w := range r.describe().Workers {
 		if !strings.Contains(w.Limits, "memory 921 MiB by RLIMIT_DATA") {
 			t.Errorf("the limits of worker %s: %q", place(w), w.Limits)
+		}
+	}
+	for pod, limit := range map[int]int{0: 2 << 30, 3: 512 << 20} {
+		want := fmt.Sprint("\ngo_gc_gomemlimit_bytes ", float64(limit/10*9), "\n")
+		if !strings.Contains(r.ns.Must(r.pods[pod].Get("probes", "/metrics")), want) {
+			t.Errorf("%s lacks the metric %s", r.pods[pod].Name, want)
 		}
 	}
 	for pod, metric := range map[int]string{0: "askback_server_connections", 3: "askback_nimbus_leader", 5: "askback_task_"} {
@@ -105,14 +123,18 @@ func (r *release) survives() {
 	}
 }
 
-// spreads has Kubernetes place the pods on three nodes although all prefer one, and evicts them.
+// spreads has Kubernetes place the pods on three nodes although one is much emptier, and a fourth is
+// full. Then it drains one.
 func (r *release) spreads() {
 	t := r.t
-	const affinity = `{"nodeAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": [{"weight": 100,
-		"preference": {"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": ["node-0"]}]}}]}}`
-	r.upgrade("--set-json=supervisor.volumes=[],supervisor.volumeMounts=[]",
-		fmt.Sprintf("--set-json=server.affinity=%s,nimbus.affinity=%[1]s,supervisor.affinity=%[1]s", affinity))
-	r.ns.Schedule(3, 3)
+	r.upgrade("--set-json=supervisor.volumes=[],supervisor.volumeMounts=[],supervisor.replicas=4",
+		`--set-json=server.affinity={"nodeAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": [{"weight": 100,
+		"preference": {"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": ["empty"]}]}}]}}`)
+	for name, room := range map[string]string{"empty": `"cpu": "1000", "memory": "4Ti"`, "full": `"cpu": "1", "memory": "1Mi"`} {
+		r.shell(fmt.Sprintf(`kubectl create -f- <<<'{"apiVersion": "v1", "kind": "Node", "metadata": {"name": %q,
+			"labels": {"kubernetes.io/hostname": %[1]q}}, "status": {"allocatable": {%s, "pods": "100"}}}'`, name, room))
+	}
+	r.ns.Schedule(2, 3)
 	var pods struct {
 		Items []struct {
 			Metadata struct {
@@ -123,7 +145,8 @@ func (r *release) spreads() {
 		}
 	}
 	var nodes map[string][]string // of each role
-	r.eventually("all pods have nodes", func() bool {
+	placed := func() bool {
+		pods.Items = nil
 		r.ns.Get("pods", &pods)
 		nodes = map[string][]string{}
 		for _, p := range pods.Items {
@@ -131,10 +154,11 @@ func (r *release) spreads() {
 			nodes[role] = append(nodes[role], p.Spec.NodeName)
 		}
 		all := slices.Concat(slices.Collect(maps.Values(nodes))...)
-		return len(all) == 8 && !slices.Contains(all, "")
-	})
+		return len(all) == 9 && !slices.Contains(all, "")
+	}
+	r.eventually("all pods have nodes", placed)
 	for role, on := range nodes {
-		if len(slices.Compact(slices.Sorted(slices.Values(on)))) != len(on) {
+		if len(slices.Compact(slices.Sorted(slices.Values(on)))) != min(len(on), 3) {
 			t.Errorf("the pods of %s share nodes: %v", role, on)
 		}
 	}
@@ -151,10 +175,43 @@ func (r *release) spreads() {
 		_, err := r.ns.Kubectl("create", "--raw", fmt.Sprintf("/api/v1/namespaces/%s/pods/%s/eviction", r.ns.Name, pod), "-f", file)
 		return err
 	}
+	r.ns.Must(r.ns.Kubectl("cordon", nodes["server"][0]))
+	r.ns.Must(r.ns.Kubectl("taint", "node", nodes["server"][0], "node.kubernetes.io/unschedulable:NoSchedule")) // as a controller would
 	must.Do(t, evict("askback-server-0"))
 	if err := evict("askback-server-1"); err == nil || !strings.Contains(err.Error(), "disruption budget") {
 		t.Errorf("the eviction of a second server: %v", err)
 	}
+	r.ns.Must(r.ns.Kubectl("delete", "pod", "askback-server-0", "--force")) // no kubelet confirms its end
+	var scheduled string
+	r.eventually("the scheduler has seen the new server", func() bool {
+		scheduled, _ = r.ns.Kubectl("get", "pod", "askback-server-0", `-ojsonpath={.status.conditions[?(@.type=="PodScheduled")].status}`)
+		return scheduled != ""
+	})
+	if scheduled != "False" {
+		t.Error("a drained server joins another on its node")
+	}
+
+	r.shell("kubectl -n streams delete pod askback-server-1 --force")
+	r.eventually("one server is ready", func() bool {
+		return r.ns.Must(r.ns.Kubectl("get", "statefulset/askback-server", "-ojsonpath={.status.readyReplicas}")) == "1"
+	})
+	notes := r.ns.Must(r.ns.Helm("upgrade", "askback", r.chart, "--reuse-values", "--set=server.shareNodes=true"))
+	r.eventually("the controller knows the new template", func() bool {
+		return r.ns.Must(r.ns.Kubectl("get", "pod/askback-server-2", "-ojsonpath={.metadata.deletionTimestamp}")) != ""
+	})
+	r.shell(between(t, notes, "To update all:", "To reach") + " --force")
+	r.eventually("three servers share two nodes", placed)
+}
+
+// between returns the remedy in a message.
+func between(t *testing.T, text, before, after string) string {
+	t.Helper()
+	_, rest, _ := strings.Cut(text, before)
+	remedy, _, found := strings.Cut(rest, after)
+	if !found {
+		t.Fatalf("no %q and %q in %s", before, after, text)
+	}
+	return strings.TrimSpace(remedy)
 }
 
 // With isolateWorkers the supervisor is root at the level baseline, and its workers' user reaches none of its keys.
@@ -165,9 +222,7 @@ func TestChartIsolatesWorkers(t *testing.T) {
 	r.ns.Namespace(r.ns.Name, "restricted")
 	notes := r.ns.Must(r.ns.Helm(append([]string{"install", "askback", r.chart, "--set=image.repository=askback,image.tag=v1",
 		"--set=server.replicas=1,nimbus.replicas=1,supervisor.replicas=1,supervisor.isolateWorkers=true"}, r.sharing()...)...))
-	_, remedy, _ := strings.Cut(notes, "No pod starts until you run:")
-	remedy, _, _ = strings.Cut(remedy, "To reach")
-	r.shell(remedy)
+	r.shell(between(t, notes, "No pod starts until you run:", "To reach"))
 	if err := r.ns.Admit("statefulset/askback-supervisor"); err == nil || !strings.Contains(err.Error(), "violates PodSecurity") {
 		t.Errorf("at the level restricted: %v", err)
 	}
@@ -192,9 +247,28 @@ func TestChartIsolatesWorkers(t *testing.T) {
 		}
 		pod.Forget()
 	}
+	r.refusesOtherKeys()
 	for _, pod := range r.pods {
 		pod.Start()
 	}
 	r.pods[0].Await("readiness")
 	r.complete(job)
+}
+
+// refusesOtherKeys gives the stopped release the keys of a second "auth init", and then its own again.
+func (r *release) refusesOtherKeys() {
+	const (
+		apply  = "askback auth secrets %s | kubectl apply --server-side -f -"
+		remove = "kubectl -n streams delete secret askback-server askback-nimbus askback-supervisor\n"
+	)
+	r.shell("askback auth init other --kubernetes streams/askback --server-pods 1")
+	if _, err := r.run(fmt.Sprintf(apply, "other")); strings.Count(fmt.Sprint(err), "field is immutable") != 3 {
+		r.t.Errorf("the Secrets of other keys: %v", err)
+	}
+	r.shell(fmt.Sprintf(remove+apply, "other"))
+	server := r.pods[0]
+	if server.Start(); server.Wait() != 1 || !strings.Contains(server.Log(), "belongs to other keys") {
+		r.t.Error("a server does not refuse a volume of other keys")
+	}
+	r.shell(fmt.Sprintf(remove+apply, "keys"))
 }

@@ -24,9 +24,9 @@ image: {{ printf "%s:%s" (required $help $image.repository) (required $help ((ge
 imagePullPolicy: {{ $image.pullPolicy }}
 {{- end }}
 
-{{/* Nine tenths of a role's memory limit, in MiB. */}}
+{{/* Nine tenths of a supervisor's memory limit, in MiB. */}}
 {{- define "askback-cluster.memory" -}}
-{{- $limit := (get .root.Values .role).resources.limits.memory -}}
+{{- $limit := .root.Values.supervisor.resources.limits.memory -}}
 {{- div (mul (regexFind "^[0-9]+" $limit | atoi) (ternary 1024 1 (hasSuffix "Gi" $limit)) 9) 10 -}}
 {{- end }}
 
@@ -44,7 +44,28 @@ imagePullPolicy: {{ $image.pullPolicy }}
 - --creds=/etc/askback/{{ .role }}.creds
 {{- end }}
 
-{{/* A pod template. It also takes the role's command, ports and volumes, and as YAML its args and mounts. */}}
+{{/*
+Keeps the pods of a role on different nodes. A spread constraint does not: when strict, it lets a drained server join
+another for good, and one full node blocks all further pods. When lax, it ignores nodes without a zone.
+*/}}
+{{- define "askback-cluster.affinity" -}}
+{{- $own := get .root.Values .role -}}
+{{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (include "askback-cluster.selector" . | fromYaml)) -}}
+{{- $kind := "preferredDuringSchedulingIgnoredDuringExecution" -}}
+{{- if and (eq .role "server") (not $own.shareNodes) -}}
+{{- $kind = "requiredDuringSchedulingIgnoredDuringExecution" -}}
+{{- else -}}
+{{- $term = dict "weight" 100 "podAffinityTerm" $term -}}
+{{- end -}}
+{{- $given := deepCopy ($own.affinity | default dict) -}}
+{{- mergeOverwrite $given (dict "podAntiAffinity" (dict $kind (append (dig "podAntiAffinity" $kind list $given) $term))) | toJson -}}
+{{- end }}
+
+{{/*
+A pod template. It also takes the role's command, ports and volumes, as YAML its args and mounts, a shell script to run
+first (prepare), and the seconds before a new pod may be ready (settle). The last stands for minReadySeconds, which
+disruption budgets ignore, as do many versions of Kubernetes in the update of a parallel StatefulSet.
+*/}}
 {{- define "askback-cluster.pod" -}}
 {{- $all := .root.Values -}}
 {{- $own := get $all .role -}}
@@ -79,30 +100,30 @@ spec:
   {{- with $all.imagePullSecrets }}
   imagePullSecrets: {{ toJson . }}
   {{- end }}
-  {{- range $field := list "nodeSelector" "tolerations" "affinity" "priorityClassName" "serviceAccountName" }}
+  {{- range $field := list "nodeSelector" "tolerations" "priorityClassName" "serviceAccountName" }}
   {{- with get $own $field }}
   {{ $field }}: {{ toJson . }}
   {{- end }}
   {{- end }}
+  affinity: {{ include "askback-cluster.affinity" . }}
   topologySpreadConstraints:
     {{- if hasKey $own "topologySpreadConstraints" }}
     {{- toYaml $own.topologySpreadConstraints | nindent 4 }}
     {{- else }}
-    {{- range $key, $otherwise := dict "kubernetes.io/hostname" "DoNotSchedule" "topology.kubernetes.io/zone" "ScheduleAnyway" }}
-    - topologyKey: {{ $key }}
+    - topologyKey: topology.kubernetes.io/zone
       maxSkew: 1
-      whenUnsatisfiable: {{ $otherwise }}
+      whenUnsatisfiable: ScheduleAnyway
       nodeTaintsPolicy: Honor
       labelSelector:
         matchLabels:
           {{- include "askback-cluster.selector" $ | nindent 10 }}
     {{- end }}
-    {{- end }}
-  {{- if $asRoot }}
+  {{- if .prepare }}
   initContainers:
-    - name: protect-data # every user may write to a new emptyDir
+    - name: prepare
       {{- include "askback-cluster.image" . | nindent 6 }}
-      command: [chmod, "0711", /var/lib/askback]
+      command: {{ toJson (list "sh" "-ec" .prepare) }}
+      terminationMessagePolicy: FallbackToLogsOnError
       resources: {{ toJson $own.resources }}
       securityContext:
         allowPrivilegeEscalation: false
@@ -111,6 +132,9 @@ spec:
           drop: [ALL]
       volumeMounts:
         - {name: data, mountPath: /var/lib/askback}
+        {{- if not $supervisor }}
+        - {name: keys, mountPath: /etc/askback, readOnly: true}
+        {{- end }}
   {{- end }}
   containers:
     - name: {{ .role }}
@@ -128,10 +152,6 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.name
-        {{- if not (or $supervisor (contains "\"GOMEMLIMIT\"" (toJson $own.env))) }}
-        - name: GOMEMLIMIT
-          value: {{ include "askback-cluster.memory" . }}MiB
-        {{- end }}
         {{- range $own.env }}
         - {{ toJson . }}
         {{- end }}
@@ -151,8 +171,12 @@ spec:
         failureThreshold: 6
       readinessProbe:
         httpGet: {port: probes, path: /readyz}
+        {{- with .settle }}
+        initialDelaySeconds: {{ . }}
+        {{- end }}
         periodSeconds: 5
         timeoutSeconds: 5
+      terminationMessagePolicy: FallbackToLogsOnError
       resources: {{ toJson $own.resources }}
       securityContext:
         allowPrivilegeEscalation: false

@@ -14,6 +14,19 @@
 {{- fail (printf "each worker would have %d MiB, and needs 256: raise supervisor.resources.limits.memory, or lower supervisor.slots" $each) }}
 {{- end }}
 
+{{- with .Values.supervisor }}
+{{- if and (gt (int .replicas) 1) (hasKey (.dataVolume | default dict) "persistentVolumeClaim") }}
+{{- fail "supervisor.dataVolume: supervisors cannot share one claim: use ephemeral, which makes a claim for each pod" }}
+{{- end }}
+{{- end }}
+
+{{- /* Kubernetes would refuse this too, but without a remedy, and after Helm has changed the other roles. */}}
+{{- $persistence := toJson .Values.server.persistence }}
+{{- $was := lookup "apps/v1" "StatefulSet" .Release.Namespace (print $name "-server") | dig "metadata" "annotations" "askback/persistence" $persistence }}
+{{- if ne $was $persistence }}
+{{- fail (printf "server.persistence was %s, and a StatefulSet cannot change it: run \"kubectl -n %s delete statefulset %s-server --cascade=orphan\", which keeps the pods, and upgrade again. That affects only new claims: docs/kubernetes-cluster.md shows how to enlarge the others" $was .Release.Namespace $name) }}
+{{- end }}
+
 {{- /* The Secrets may come later, and helm template sees none. */}}
 {{- with lookup "v1" "Secret" .Release.Namespace (print $name "-server") }}
 {{- $servers := 0 }}

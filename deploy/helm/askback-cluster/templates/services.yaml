@@ -12,6 +12,6 @@ spec:
     {{- include "askback-cluster.selector" $role | nindent 4 }}
   ports:
     {{- range $port, $number := $ports }}
-    - {name: {{ $port }}, port: {{ int $number }}}
+    - {name: {{ $port }}, port: {{ int $number }}, appProtocol: tcp} # a mesh that guesses would wait for the client to speak
     {{- end }}
 {{- end }}

@@ -28,14 +28,17 @@ spec:
   replicas: {{ int .Values.supervisor.replicas }}
   serviceName: {{ .Release.Name }}-supervisor
   podManagementPolicy: Parallel
-  minReadySeconds: 10
   selector:
     matchLabels:
       {{- include "askback-cluster.selector" $role | nindent 6 }}
   template:
     {{- $data := merge (dict "name" "data") (.Values.supervisor.dataVolume | default (dict "emptyDir" dict)) }}
+    {{- /* Every user may write to a new emptyDir. */}}
+    {{- $prepare := ternary "chmod 0711 /var/lib/askback" "" .Values.supervisor.isolateWorkers }}
     {{- include "askback-cluster.pod" (merge (dict
       "command" (list "supervisor")
       "args" (include "askback-cluster.supervisor.args" $role)
       "mounts" (include "askback-cluster.supervisor.mounts" $role)
+      "prepare" $prepare
+      "settle" 10
       "volumes" (list $data)) $role) | nindent 4 }}
