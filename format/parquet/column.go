@@ -3,7 +3,6 @@ package parquet
 import (
 	"bytes"
 	"compress/gzip"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -36,8 +35,8 @@ var errPage = errors.New("a page is damaged")
 type column struct {
 	*node
 	of      *unpacker
-	chunk   *meta.ColumnMetaData
-	at, end int64  // in the file: behind buf, and where the chunk is said to end
+	chunk   *chunk
+	at, end int64  // in the file: behind buf, and where the next chunk or the footer begins
 	buf     []byte // read, and not taken
 	space   []byte // behind buf
 	plain   []byte // of the page at hand
@@ -54,16 +53,17 @@ type column struct {
 	offsets []uint32
 }
 
-func (c *column) begin(u *unpacker, leaf *node, chunk *meta.ColumnChunk) {
-	m := &chunk.MetaData
-	c.node, c.of, c.chunk, c.at, c.left = leaf, u, m, m.DataPageOffset, m.NumValues
-	if m.DictionaryPageOffset > 0 && (m.DictionaryPageOffset < c.at || c.at == 0) {
-		c.at = m.DictionaryPageOffset
+// begin does not end a chunk by its stated size, which some writers make too short. It must end all the same: no checksum
+// covers the header of a page, and after a damaged one the pages of the next column would pass for its own.
+func (c *column) begin(u *unpacker, leaf *node, m *chunk, path string) {
+	c.node, c.of, c.chunk, c.at, c.left = leaf, u, m, m.start(), m.Entries
+	i, _ := slices.BinarySearch(u.starts, c.at)
+	if i+1 < len(u.starts) {
+		c.end = u.starts[i+1]
 	}
-	c.end = c.at + m.TotalCompressedSize
-	if chunk.FilePath != "" {
+	if path != "" {
 		c.fail(errors.New("it lies in another file, which is not supported"))
-	} else if c.at < 0 || c.at > u.footer || physical(m.Type) != c.physical {
+	} else if c.at < 0 || c.at >= c.end || physical(m.Type) != c.physical {
 		c.fail(errors.New("its entry in the footer is damaged"))
 	}
 }
@@ -108,13 +108,13 @@ func (c *column) take(rep, def int) bool {
 	return c.of.err == nil
 }
 
-// need reads until the buffer has n bytes, or all up to the footer. Some writers state a chunk too short.
+// need reads until the buffer has n bytes, or all of the chunk.
 func (c *column) need(n int) error {
 	if len(c.buf) >= n {
 		return nil
 	}
-	ahead := min(c.end-c.at, readAhead, int64(64*readAhead/len(c.of.columns)))
-	more, have := int(min(max(int64(n-len(c.buf)), ahead), c.of.footer-c.at)), len(c.buf)
+	ahead := min(c.chunk.Size, readAhead, int64(64*readAhead/len(c.of.columns)))
+	more, have := int(min(max(int64(n-len(c.buf)), ahead), c.end-c.at)), len(c.buf)
 	c.space = slices.Grow(append(c.space[:0], c.buf...), more)
 	c.buf, c.at = c.space[:have+more], c.at+int64(more)
 	if more == 0 {
@@ -138,7 +138,8 @@ func (c *column) readPage() (h meta.PageHeader, page []byte, err error) {
 		}
 	}
 	size, plain := int(h.CompressedPageSize), int(h.UncompressedPageSize)
-	if size < 0 || plain < 0 || int64(size) > max(maxPageHeader, c.chunk.TotalCompressedSize) || int64(plain) > max(maxPageHeader, c.chunk.TotalUncompressedSize) {
+	if size < 0 || plain < 0 || int64(size) > max(maxPageHeader, c.chunk.Size) || int64(plain) > max(maxPageHeader, c.chunk.PlainSize) ||
+		c.chunk.Codec == meta.Uncompressed && h.Type != meta.DataPageV2 && size != plain {
 		return h, nil, errPage
 	}
 	held := size + plain + len(c.words)
@@ -166,15 +167,15 @@ func (c *column) nextPage() error {
 	var count int32
 	var encoding meta.Encoding
 	switch v1, v2 := h.DataPageHeader.V, h.DataPageHeaderV2.V; h.Type {
-	case meta.IndexPage:
-		return nil
 	case meta.DictionaryPage:
 		if page, err = c.decompress(page, size); err != nil {
 			return err
 		}
 		return c.setDictionary(page, int(h.DictionaryPageHeader.V.NumValues))
 	case meta.DataPage:
-		if c.rep > 0 && v1.RepetitionLevelEncoding != meta.RLE || c.def > 0 && v1.DefinitionLevelEncoding != meta.RLE {
+		if !h.DataPageHeader.Valid {
+			return errPage
+		} else if c.rep > 0 && v1.RepetitionLevelEncoding != meta.RLE || c.def > 0 && v1.DefinitionLevelEncoding != meta.RLE {
 			return errors.New("its levels are not in the encoding RLE, and no other is supported")
 		}
 		if r.B, err = c.decompress(page, size); c.rep > 0 {
@@ -258,16 +259,18 @@ func readWhole(r io.Reader, out []byte) (int, error) {
 	return n, err
 }
 
-// fromHadoopLZ4 fills out from blocks that each follow their two sizes. Other writers have used that codec for one bare block.
+// fromHadoopLZ4 fills out from frames. Each is its plain size, and then blocks behind their sizes until that is reached.
+// Other writers have used that codec for one bare block.
 func fromHadoopLZ4(out, page []byte) bool {
-	for len(page) >= 8 {
-		plain, size := int64(binary.BigEndian.Uint32(page)), int64(binary.BigEndian.Uint32(page[4:]))
-		if plain > int64(len(out)) || size > int64(len(page)-8) {
-			return false
-		} else if n, err := lz4.UncompressBlock(page[8:8+size], out[:plain]); err != nil || int64(n) != plain {
-			return false
+	r := stored.Reader{B: page}
+	for len(r.B) > 0 {
+		for left := r.BigEndian(4); left > 0; {
+			n, err := lz4.UncompressBlock(r.Bytes(r.BigEndian(4)), out)
+			if err != nil || n == 0 || uint64(n) > left {
+				return false
+			}
+			out, left = out[n:], left-uint64(n)
 		}
-		out, page = out[plain:], page[8+size:]
 	}
-	return len(page)+len(out) == 0
+	return r.Done() && len(out) == 0
 }

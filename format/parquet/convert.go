@@ -134,8 +134,9 @@ func timeReader(n *node, f *field) reader {
 	case n.physical == physInt96:
 		return func(r *stored.Reader, v reflect.Value) error {
 			const epoch = 2440588 // as a Julian day
-			nanos := int64(r.LittleEndian(8))
-			return set(v, (int64(int32(r.LittleEndian(4)))-epoch)*86400, nanos)
+			nanos, day := int64(r.LittleEndian(8)), int64(int32(r.LittleEndian(4)))
+			micros := (day-epoch)*86400e6 + nanos/1e3 // for Spark's last years this overflows, and undoes the overflow in Spark
+			return set(v, micros/1e6, micros%1e6*1e3+nanos%1e3)
 		}
 	case n.physical == physInt32 && n.logical == asDate:
 		return func(r *stored.Reader, v reflect.Value) error { return set(v, r.Varint()*86400, 0) }

@@ -29,8 +29,43 @@ func readAt(file io.ReaderAt, p []byte, at int64) error {
 	return err
 }
 
+// A footer has the fields of Parquet's FileMetaData that reading needs. The library's struct takes several times the
+// memory, and refuses valid files, such as those with a key of metadata that has no value.
+type footer struct {
+	Schema     []meta.SchemaElement     `thrift:"2,required"`
+	Rows       int64                    `thrift:"3,required"`
+	Groups     []rowGroup               `thrift:"4,required"`
+	Encryption meta.EncryptionAlgorithm `thrift:"8,optional"`
+}
+
+type rowGroup struct {
+	Columns []struct {
+		Path  string `thrift:"1,optional"`
+		Chunk chunk  `thrift:"3,optional"`
+	} `thrift:"1,required"`
+	Rows int64 `thrift:"3,required"`
+}
+
+// A chunk is the pages of one column in one row group.
+type chunk struct {
+	Type         meta.Type             `thrift:"1,required"`
+	Codec        meta.CompressionCodec `thrift:"4,required"`
+	Entries      int64                 `thrift:"5,required"`
+	PlainSize    int64                 `thrift:"6,required"`
+	Size         int64                 `thrift:"7,required"`
+	DataAt       int64                 `thrift:"9,required"`
+	DictionaryAt int64                 `thrift:"11,optional"`
+}
+
+func (c *chunk) start() int64 {
+	if c.DictionaryAt > 0 && (c.DictionaryAt < c.DataAt || c.DataAt == 0) {
+		return c.DictionaryAt
+	}
+	return c.DataAt
+}
+
 // readFooter returns the footer of a file, and where it begins.
-func readFooter(file io.ReaderAt, size int64) (*meta.FileMetaData, int64, error) {
+func readFooter(file io.ReaderAt, size int64) (*footer, int64, error) {
 	tail := make([]byte, min(size, 64<<10)) // most footers take one request
 	if err := readAt(file, tail, size-int64(len(tail))); err != nil {
 		return nil, 0, err
@@ -51,10 +86,10 @@ func readFooter(file io.ReaderAt, size int64) (*meta.FileMetaData, int64, error)
 			return nil, 0, err
 		}
 	}
-	var m meta.FileMetaData
+	var m footer
 	if _, err := decodeThrift(tail[len(tail)-int(length):], &m); err != nil {
 		return nil, 0, fmt.Errorf("its Parquet footer is damaged: %.200v", err)
-	} else if m.EncryptionAlgorithm.Value != nil {
+	} else if m.Encryption.Value != nil {
 		return nil, 0, errEncrypted
 	}
 	return &m, size - 8 - length, nil

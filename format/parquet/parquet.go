@@ -51,7 +51,7 @@ type options struct {
 // Compression sets the codec of the columns: "snappy" (the default), "zstd", "gzip", "lz4", "brotli" or "none".
 func Compression(codec string) Option { return func(o *options) { o.compression = codec } }
 
-// RowGroupBytes ends a row group when its rows have n bytes before compression: from 1 MiB to 1 GiB, by default 64 MiB.
+// RowGroupBytes ends a row group when its rows have n bytes as they are staged: from 1 MiB to 1 GiB, by default 64 MiB.
 // A sink holds one row group in memory while it makes a file.
 func RowGroupBytes(n int) Option { return func(o *options) { o.groupBytes = n } }
 

@@ -62,11 +62,17 @@ func planReader(n *node, f *field) (reader, error) {
 		return read, err
 	}
 	nillable := slices.Contains([]class{isPointer, isList, isMap, isAny, isBytes}, f.class)
+	remedy := fmt.Sprintf("make the field %s a pointer", f.path)
+	if f.isKey {
+		remedy = "read the map into a slice of structs, with a pointer for the key"
+	} else if f.index == nil {
+		remedy = fmt.Sprintf("give the field %s elements of type *%v", f.path, f.t)
+	}
 	return func(r *stored.Reader, v reflect.Value) error {
 		if r.Byte() != 0 {
 			return read(r, v)
 		} else if !nillable {
-			return n.errorf("it is NULL, which %v cannot hold: make the field %s a pointer", f.t, f.path)
+			return n.errorf("it is NULL, which %v cannot hold: %s", f.t, remedy)
 		}
 		return nil
 	}, err
@@ -123,13 +129,13 @@ func planPresent(n *node, f *field) (reader, error) {
 func planStruct(n *node, f *field) (_ reader, err error) {
 	readers, members := make([]reader, len(n.fields)), make([]*field, len(n.fields))
 	for _, m := range f.parts {
-		i, err := n.match(m)
+		i, err := n.match(m, f.parts)
 		if err != nil {
 			return nil, err
 		} else if i < 0 {
 			continue
 		} else if members[i] != nil {
-			return nil, n.fields[i].errorf("it matches the fields %s and %s: name their columns in their tags", members[i].path, m.path)
+			return nil, n.fields[i].errorf("it matches the fields %s and %s: give one of them the exact name in its tag", members[i].path, m.path)
 		}
 		members[i] = m
 		if readers[i], err = planReader(n.fields[i], m); err != nil {
@@ -150,14 +156,16 @@ func planStruct(n *node, f *field) (_ reader, err error) {
 
 var nameMarks = strings.NewReplacer(" ", "", "_", "", "-", "")
 
-// match returns the index of a field's column; -1 if it is optional and has none. The exact name goes before one that is alike.
-func (n *node) match(m *field) (int, error) {
+// match returns the index of a field's column; -1 if it is optional and has none. The exact name goes before one
+// that is alike, also if it is that of another field.
+func (n *node) match(m *field, all []*field) (int, error) {
 	var exact, alike []int
 	var names []string
 	for i, c := range n.fields {
 		if names = append(names, c.name); c.name == m.name {
 			exact = append(exact, i)
-		} else if strings.EqualFold(nameMarks.Replace(c.name), nameMarks.Replace(m.name)) {
+		} else if strings.EqualFold(nameMarks.Replace(c.name), nameMarks.Replace(m.name)) &&
+			!slices.ContainsFunc(all, func(o *field) bool { return o.name == c.name }) {
 			alike = append(alike, i)
 		}
 	}
@@ -167,6 +175,8 @@ func (n *node) match(m *field) (int, error) {
 	switch {
 	case len(alike) == 1:
 		return alike[0], nil
+	case len(exact) > 1:
+		return 0, n.fields[exact[0]].errorf("two columns have this name")
 	case len(alike) > 1:
 		return 0, m.errorf("it matches the columns %q and %q: name one in its tag", names[alike[0]], names[alike[1]])
 	case m.optional:

@@ -236,6 +236,74 @@ func TestLegacyLists(t *testing.T) {
 	}
 }
 
+// Some writers let keys be NULL, against the specification.
+func TestNullKey(t *testing.T) {
+	type entry struct {
+		Key   *string
+		Value int64
+	}
+	file := withFooter(pack(t, []one[[]entry]{{[]entry{{nil, 1}}}}), func(m *meta.FileMetaData) { // schema, V, list, element, Key, Value
+		m.Schema[1].LogicalType, m.Schema[1].ConvertedType = meta.LogicalType{}, thrift.New(deprecated.Map)
+		m.Schema[2].NumChildren.V, m.Schema = 2, slices.Delete(m.Schema, 3, 4)
+	})
+	_, err := read[one[map[string]int]](file)
+	wantError(t, err, "column V.Key: it is NULL", "a slice of structs, with a pointer for the key")
+	if rows, err := read[one[[]entry]](file); fmt.Sprint(rows) != "[{[{<nil> 1}]}]" {
+		t.Errorf("%v, %v", rows, err)
+	}
+}
+
+func TestInt96(t *testing.T) {
+	var rows []one[[12]byte]
+	var want []one[time.Time]
+	add := func(day, nanos int64, at time.Time) {
+		b := binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint64(nil, uint64(nanos)), uint32(day))
+		rows, want = append(rows, one[[12]byte]{[12]byte(b)}), append(want, one[time.Time]{at.UTC()})
+	}
+	add(2440587, 86400e9-1, time.Unix(0, -1))
+	add(2440588, -1001, time.Unix(0, -1001))
+	add(1721426, 1, time.Time{}.Add(1))
+	for _, micros := range []int64{math.MinInt64, 9089380393200000000, math.MaxInt64} {
+		julian := micros + 2440588*86400e6 // as Spark counts: it may overflow
+		add(julian/86400e6, julian%86400e6*1e3, time.UnixMicro(micros))
+	}
+	got, err := read[one[time.Time]](withFooter(pack(t, rows), func(m *meta.FileMetaData) {
+		m.Schema[1].Type.V, m.RowGroups[0].Columns[0].MetaData.Type = meta.Int96, meta.Int96
+	}))
+	if !slices.Equal(got, want) {
+		t.Errorf("%v, %v, want %v", got, err, want)
+	}
+}
+
+// Hadoop splits a long write into blocks, and states their plain size once.
+func TestHadoopLZ4(t *testing.T) {
+	var page []byte
+	for _, frame := range [][]string{{"\x08\x00\x00\x00", "ab", "cde"}, {"fgh"}} {
+		page = binary.BigEndian.AppendUint32(page, uint32(len(strings.Join(frame, ""))))
+		for _, literal := range frame {
+			page = append(append(binary.BigEndian.AppendUint32(page, uint32(1+len(literal))), byte(len(literal)<<4)), literal...)
+		}
+	}
+	header := must.Get(thrift.Marshal(new(thrift.CompactProtocol), &meta.PageHeader{UncompressedPageSize: 12, CompressedPageSize: int32(len(page)),
+		DataPageHeader: thrift.New(meta.DataPageHeader{NumValues: 1})}))
+	file := withFooter(pack(t, []one[string]{{strings.Repeat("room", 100)}}, parquet.Compression("none")), func(m *meta.FileMetaData) {
+		m.RowGroups[0].Columns[0].MetaData.Codec = meta.Lz4
+	})
+	copy(file[4:], append(header, page...))
+	if rows, err := read[one[string]](file); fmt.Sprint(rows) != "[{abcdefgh}]" {
+		t.Errorf("%v, %v", rows, err)
+	}
+}
+
+func TestMetadataWithoutValue(t *testing.T) {
+	file := withFooter(pack(t, []one[bool]{{true}}), func(m *meta.FileMetaData) { m.KeyValueMetadata = []meta.KeyValue{{Key: "key", Value: "value"}} })
+	at := bytes.Index(file, []byte("key\x18\x05value")) - 1
+	copy(file[at:], "\x0aa long key")
+	if rows, err := read[one[bool]](file); fmt.Sprint(rows) != "[{true}]" {
+		t.Errorf("%v, %v", rows, err)
+	}
+}
+
 type one[V any] struct{ V V }
 
 type cents struct {
@@ -288,7 +356,7 @@ func TestConversions(t *testing.T) {
 
 	convert[one[int64]](t, one[*int64]{}, "column V: it is NULL, which int64 cannot hold: make the field V a pointer")
 	convert[one[string]](t, one[*string]{}, "it is NULL")
-	convert[one[[]int]](t, one[[]*int]{[]*int{nil}}, "it is NULL")
+	convert[one[[]int]](t, one[[]*int]{[]*int{nil}}, "it is NULL, which int cannot hold: give the field V elements of type *int")
 	convert[one[base]](t, one[*base]{}, "it is NULL")
 	convert[one[[]int]](t, one[*[]int]{}, "{[]}")
 	convert[one[int]](t, one[*int]{new(7)}, "{7}")
@@ -326,6 +394,12 @@ func TestColumnsAreMatchedByName(t *testing.T) {
 	convert[struct{ First struct{ Name string } }](t, row, `there is no column "First.Name"`)
 	convert[struct{ A_ int }](t, row, `matches the columns "A" and "a"`)
 	convert[struct{ UserID, UserId int }](t, row, "matches the fields UserID and UserId")
+	convert[struct { // a column was renamed, and files have either name
+		Old int `parquet:"userId,optional"`
+		New int `parquet:"user_id,optional"`
+	}](t, row, "{0 1}")
+	_, err := read[struct{ Shop string }](withFooter(pack(t, []base{{}}), func(m *meta.FileMetaData) { m.Schema[2].Name = "Shop" }))
+	wantError(t, err, "column Shop: two columns have this name")
 	convert[struct{ C chan int }](t, row, "cannot be read from Parquet: field C")
 	convert[int](t, row, "a row is a struct")
 }
@@ -406,6 +480,20 @@ func TestDamagedFiles(t *testing.T) {
 	}
 }
 
+// No checksum covers these bits. The columns are alike, so that the page of one could pass for that of the other.
+func TestDamagedPageHeaders(t *testing.T) {
+	type row struct{ A, B int64 }
+	rows := []row{{1, 2}, {3, 4}, {5, 6}, {7, 8}}
+	sound := pack(t, rows)
+	for bit := range 8 * 80 {
+		file := slices.Clone(sound)
+		file[bit/8] ^= 1 << (bit % 8)
+		if got, err := read[row](file); err == nil && !slices.Equal(got, rows) {
+			t.Errorf("bit %d: %v", bit, got)
+		}
+	}
+}
+
 func TestDamagedFooters(t *testing.T) {
 	sound := pack(t, []base{{"a", 1}, {"b", 2}})
 	changed := func(change func(m *meta.FileMetaData)) []byte { return withFooter(sound, change) }
@@ -424,6 +512,8 @@ func TestDamagedFooters(t *testing.T) {
 		{changed(func(m *meta.FileMetaData) { m.NumRows, m.RowGroups[0].NumRows = 1, 1 }), "column Shop: it has more values"},
 		{changed(func(m *meta.FileMetaData) { m.NumRows, m.RowGroups[0].NumRows = 1<<60, 1<<60 }), "column Shop: it has too few values"},
 		{changed(func(m *meta.FileMetaData) { m.RowGroups[0].Columns[1].MetaData.Codec = meta.LZO }), "column Kind: its codec LZO"},
+		{changed(func(m *meta.FileMetaData) { m.RowGroups[0].Columns[1].MetaData.Codec = meta.Uncompressed }), "column Kind: a page is damaged"},
+		{changed(func(m *meta.FileMetaData) { m.RowGroups[0].Columns[1].MetaData.DataPageOffset = 4 }), "its entry in the footer is damaged"},
 		{changed(func(m *meta.FileMetaData) { m.RowGroups[0].Columns[1].FilePath = "other" }), "another file"},
 	} {
 		if _, err := readDamaged(t, c.file); !strings.Contains(fmt.Sprint(err), c.want) {

@@ -49,6 +49,7 @@ type field struct {
 	index   []int  // in its struct
 	t       reflect.Type
 	class   class
+	isKey   bool     // of a map
 	textual bool     // it has MarshalText, or for reading UnmarshalText
 	parts   []*field // the fields of a struct; key and value of a map; else the element, if any
 }
@@ -128,7 +129,7 @@ func (f *field) classify(writing bool, above []reflect.Type) error {
 	case f.class == isUnfit, f.class == isAny && writing, f.class == isPointer && f.t.Elem().Kind() == reflect.Pointer:
 		return f.errorf("Parquet has no type for %v: choose another, or give the field the tag `parquet:\"-\"`", f.t)
 	case f.class == isMap:
-		key := &field{tag: tag{name: "key"}, path: f.path, t: f.t.Key()}
+		key := &field{tag: tag{name: "key"}, path: f.path, t: f.t.Key(), isKey: true}
 		if err := key.classify(writing, above); err != nil || key.class <= isAny {
 			return f.errorf("the key of a map is a string, a number or the like, and not %v", key.t)
 		}

@@ -6,8 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-
-	meta "github.com/parquet-go/parquet-go/format"
+	"slices"
 
 	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/stored"
@@ -16,13 +15,13 @@ import (
 // An unpacker puts the columns of a file together to rows. It reads nothing more once it has an error.
 type unpacker struct {
 	file    io.ReaderAt
-	footer  int64 // where that begins
+	starts  []int64 // of all chunks in their order, and of the footer
 	root    *node
 	leaves  []*node
-	groups  []meta.RowGroup // those not begun
-	columns []column        // of the group at hand
-	left    int64           // its rows
-	held    int             // bytes of their pages
+	groups  []rowGroup // those not begun
+	columns []column   // of the group at hand
+	left    int64      // its rows
+	held    int        // bytes of their pages
 	row     []byte
 	out     bytes.Buffer
 	err     error
@@ -35,19 +34,25 @@ func (*decoder) Unpack(file io.ReaderAt, size int64) (_ io.ReadCloser, err error
 	if err != nil {
 		return nil, err
 	}
-	u := &unpacker{file: file, footer: footer, groups: m.RowGroups}
+	u := &unpacker{file: file, starts: []int64{footer}, groups: m.Groups}
 	if u.root, err = rootOf(m.Schema); err != nil {
 		return nil, err
 	}
 	u.leaves = u.root.number(nil, "", 0, 0)
 	rows := int64(0)
 	for _, g := range u.groups {
-		if rows += g.NumRows; g.NumRows < 0 || g.NumRows > 0 && (len(g.Columns) != len(u.leaves) || len(u.leaves) == 0) {
+		if rows += g.Rows; g.Rows < 0 || g.Rows > 0 && (len(g.Columns) != len(u.leaves) || len(u.leaves) == 0) {
 			return nil, errors.New("a row group of the Parquet file does not fit its schema, or has no column")
 		}
+		for _, c := range g.Columns {
+			if at := c.Chunk.start(); g.Rows > 0 && at < footer {
+				u.starts = append(u.starts, at)
+			}
+		}
 	}
-	if m.NumRows != rows && m.NumRows != 0 { // some writers leave it 0
-		return nil, fmt.Errorf("its Parquet footer counts %d rows, and its row groups %d", m.NumRows, rows)
+	slices.Sort(u.starts)
+	if m.Rows != rows && m.Rows != 0 { // some writers leave it 0
+		return nil, fmt.Errorf("its Parquet footer counts %d rows, and its row groups %d", m.Rows, rows)
 	}
 	u.out.Write(header{root: u.root}.append(nil))
 	return io.NopCloser(u), nil
@@ -96,10 +101,10 @@ func (u *unpacker) nextGroup() {
 		return
 	}
 	g := &u.groups[0]
-	if u.groups, u.left = u.groups[1:], g.NumRows; u.left > 0 {
+	if u.groups, u.left = u.groups[1:], g.Rows; u.left > 0 {
 		u.columns = make([]column, len(u.leaves))
 		for i, leaf := range u.leaves {
-			u.columns[i].begin(u, leaf, &g.Columns[i])
+			u.columns[i].begin(u, leaf, &g.Columns[i].Chunk, g.Columns[i].Path)
 		}
 	}
 }
