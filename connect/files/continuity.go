@@ -34,6 +34,7 @@ const (
 	sayChanged   = "%s has no longer all that it had, and is read from byte %d (%s)"
 	sayOrder     = "the numbers and the times of the rotated files of %s do not agree on their order: %s is read before %s"
 	sayLate      = "%s has records that are older than those of a file that is already begun, so they come out of order: if its writer goes on after a rotation, raise Grace"
+	sayNumbered  = "%s is read as a log of its own: if it is a rotated file of %s, the lines of that log may come out of order. Then let the patterns match only the live file"
 	sayCut       = "the file that was %s ends within a line, which counts as it is: its rest may begin the next file"
 	sayHeld      = "%s is held back from line %d on, where a record or the header has no end: a line feed, a closing quote or the expected columns are missing. If the file is complete, read it with files.Watch"
 	saySole      = "on a cluster only one of its %d tasks reads, so that each log keeps its order: give the source one task, and spread the steps behind it with KeyBy or Rebalance"

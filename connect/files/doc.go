@@ -59,6 +59,7 @@
 //	survey.go      looks at the files           kin.go         orders new ones by names and times
 //	match.go       gives generations homes      continuity.go  warns or fails where a proof is missing
 //	tracker.go     repeats both until sure      listing.go     gives each task its partitions
+//	successors.go  finds unseen generations     family.go      orders logs that may be rotated files
 //
 // # How a line becomes visible once
 //

@@ -30,7 +30,7 @@ func (in *followInput) Open(ctx context.Context, name string, at followedEnd) (c
 	}
 	s.Bound(ctx)
 	s.Skip, s.Name = at.File.Skip, string(cmp.Or(at.File.Name, at.File.Log))
-	return &follower{Scanner: s, of: t, g: g, start: at}, nil
+	return &follower{Scanner: s, of: t, g: g, name: name, start: at}, nil
 }
 
 // A follower reads one generation, from whichever file holds it.
@@ -38,6 +38,7 @@ type follower struct {
 	*scan.Scanner[followedFile]
 	of     *tracker
 	g      *generation
+	name   string // of its partition
 	start  followedEnd
 	headed bool // the scanner has got to start
 
@@ -82,6 +83,7 @@ func (r *follower) step(ctx context.Context, into *connect.Batch[source.InPlace,
 			return false, err
 		}
 	}
+	dryBefore := r.Dry // then the scanner does not look at the file in this step
 	if !r.headed {
 		err = r.begin(ctx)
 	}
@@ -93,7 +95,8 @@ func (r *follower) step(ctx context.Context, into *connect.Batch[source.InPlace,
 	}
 	if r.headed {
 		// It is live under another name, beside which its copies will appear.
-		if file, h, _ := r.g.state(); h.live && h.inode == r.home.inode && h.base != string(file.Base) {
+		file, h, _ := r.g.state()
+		if h.live && h.inode == r.home.inode && h.base != string(file.Base) {
 			if r.adopt(h); r.Long == nil {
 				into.Skip(r.position())
 			}
@@ -110,6 +113,13 @@ func (r *follower) step(ctx context.Context, into *connect.Batch[source.InPlace,
 		}
 		if moved || err != nil {
 			return false, err
+		}
+		if dryBefore && r.resized() { // the wake for that may have come during the last Read, and is spent
+			r.Release()
+			return true, nil
+		}
+		if h.yields == r.name && !r.outgrown(h) {
+			return false, io.EOF
 		}
 	}
 	holds := r.Long != nil || len(bytes.Trim(r.Rest(), " \t\r\n,]}")) > 0 // the end of a JSON document is no record
@@ -269,6 +279,12 @@ func (r *follower) outgrown(h home) bool {
 func (r *follower) grown() bool {
 	info, err := r.file.Stat()
 	return err == nil && info.Size() > r.evidence().Size
+}
+
+// resized reports whether the file may have another length than was seen of it.
+func (r *follower) resized() bool {
+	info, err := r.file.Stat()
+	return err != nil || info.Size() != r.evidence().Size
 }
 
 // WakeBy implements source.Sleeper.

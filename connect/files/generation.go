@@ -92,6 +92,7 @@ type home struct {
 	text     fingerprint // of the file, or of the generation if it is the same
 	length   int64       // the greatest that was seen; it outlasts the file
 	live     bool
+	yields   string // the partition that ends although it is live; see family.go
 
 	changed   string  // the path of the original, if that has no longer all that it had, and there is no home
 	shape     anyText // see followedFile

@@ -426,6 +426,18 @@ func (h *history) checkLog(l *modelLog, got []int) {
 	}
 }
 
+// These have failed once.
+func TestKnownHistories(t *testing.T) {
+	for _, seed := range []uint64{
+		586647019, // log4j2's 0-1.log is first seen while there is no 0.log
+	} {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			t.Parallel()
+			runHistory(t, seed)
+		})
+	}
+}
+
 // Each line comes once and in order, or a report names its log.
 func TestRotationHistories(t *testing.T) {
 	first, n := *firstHistory, *histories

@@ -306,7 +306,7 @@ func (t *tracker) refuseOutput(fresh []*logFile) error {
 }
 
 // listKnown returns the known generations, but for those that have long been gone. Of one that has
-// grown after its end, it returns the next partition.
+// grown after its end, or has yielded, it returns the next partition.
 func (in *followInput) listKnown(ctx context.Context, known connect.Known[followedEnd]) (listed []connect.Partition[followedEnd]) {
 	t, v := in.of, in.taken
 	gone, inUse := 0, sync.OnceValue(t.last.dirsInUse)
@@ -330,14 +330,14 @@ func (in *followInput) listKnown(ctx context.Context, known connect.Known[follow
 				gone > t.rememberMax && inUse()[t.rootFor(c.file)] {
 				continue
 			}
-		case h.length > done && !t.leavesOut(g, c.file):
+		case (h.length > done || h.yields == c.name) && !t.leavesOut(g, c.file):
 			file := *c.file
 			file.After = ""
 			p.Name, p.Group, p.Start = fmt.Sprint(g.key, "+", part+1), file.Group, known.Positions[c.name]
 			if p.Start.File = &file; !t.apart && in.inherits() {
 				p.Group = in.group(&file)
 			}
-			if newest()[t.seriesOf(string(file.Log))] != c {
+			if h.length > done && newest()[t.seriesOf(string(file.Log))] != c {
 				t.report(ctx, g.key, sayLate, h.path)
 			}
 			c.name, c.ended = p.Name, false // a new generation waits for it
@@ -368,7 +368,8 @@ func (in *followInput) listFresh(ctx context.Context, known connect.Known[follow
 	awaited := awaited(v.claims)
 	unended := slices.DeleteFunc(slices.Clone(v.claims), func(c *claim) bool { return c.of.of != in || c.ended || awaited[c.name] || c.live() })
 	last, alike := latest(unended, t.seriesOf), lookalikes(v.claims)
-	for _, f := range fresh {
+	kin := in.families(v)
+	for _, f := range kin.ready(v, fresh) {
 		file := &followedFile{
 			fingerprint: f.fingerprint, Inode: f.inode.number, Born: f.born, Most: f.most, Modified: f.modified,
 			Log: anyText(f.log), Base: anyText(f.base), Group: f.group, Partial: f.partial && f.packed,
@@ -382,11 +383,21 @@ func (in *followInput) listFresh(ctx context.Context, known connect.Known[follow
 		} else {
 			file.Series = p.file.series()
 		}
+		skipped := known.First && t.old(f)
+		family, apart, of := kin.series(f, file.Series)
+		if !skipped {
+			file.Series = cmp.Or(file.Series, family)
+		}
 		if t.apart || !in.inherits() || file.Series == file.Group {
 			file.Series = ""
 		}
+		c := &claim{file: file, home: f}
 		if !known.Mine(in.group(file)) {
+			kin.meet(c)
 			continue
+		}
+		if apart != "" {
+			t.report(ctx, of, sayNumbered, apart, of)
 		}
 		if file.Since = min(t.last.since(before), time.Now().UnixNano()); before != nil {
 			file.Shape = t.last.shapeAfter(before)
@@ -394,7 +405,7 @@ func (in *followInput) listFresh(ctx context.Context, known connect.Known[follow
 		if file.Since == 0 || before != nil && before.home == nil { // what is found later would come out of order
 			file.Since = max(file.Since, slices.MaxFunc(t.last.ofLog(f.log), olderFirst).modified)
 		}
-		if known.First && t.old(f) {
+		if skipped {
 			if !f.measured {
 				file.Size = int64(f.stated)
 			}
@@ -402,10 +413,15 @@ func (in *followInput) listFresh(ctx context.Context, known connect.Known[follow
 		} else if file.Skip, err = t.vouch(ctx, f, before, sequences[f.log], alike[f.group]); err != nil {
 			return nil, err
 		}
-		if p := last[series]; p != nil {
-			file.After = anyText(p.name)
+		if p := kin.before(f, file.series(), last[series]); p != nil {
+			if file.After = anyText(p.name); p.live() {
+				t.relist() // a survey has it yield
+			}
 		}
 		name := in.newName(f)
+		c.name = name
+		kin.meet(c)
+		kin.queue(c, true)
 		if f.role != roleLive {
 			last[series] = &claim{name: name}
 		}

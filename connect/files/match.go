@@ -119,13 +119,21 @@ func (s *survey) match(ctx context.Context, claims []*claim) {
 	if s.addSuccessors(ctx, claims); len(s.files) > files {
 		s.matchByText(ctx, slices.DeleteFunc(slices.Clone(homeless), func(c *claim) bool { return c.home != nil || !c.sought && !c.gone }))
 	}
+	// Under SkipChanged and RereadChanged, a listing may give the file to a successor before the reader has asked.
+	follows := map[*logFile]string{}
+	for _, c := range claims {
+		if c.file.After != "" {
+			follows[c.home] = string(c.file.After)
+		}
+	}
 	for _, c := range homeless {
 		if c.home != nil || c.gone && c.ended && c.file.Lost == 0 {
 			continue
 		}
 		for _, f := range slices.Concat(byNumber[c.file.Inode], s.ofLog(string(c.file.Log))) {
 			rotated := f.role != roleLive && f.role != roleStray && f.modified >= c.file.Modified
-			if !f.taken && (c.file.isIn(f) || rotated) && f.hasMostOf(ctx, c.file) && (c.changed == nil || f.modified < c.changed.modified) {
+			free := !f.taken || !c.ended && follows[f] == c.name
+			if free && (c.file.isIn(f) || rotated) && f.hasMostOf(ctx, c.file) && (c.changed == nil || f.modified < c.changed.modified) {
 				c.changed = f
 			}
 		}

@@ -156,7 +156,7 @@ func awaited(claims []*claim) map[string]bool {
 // settle tells the generations what is sure, and wakes the readers that have news. On a file system
 // without events, that is how they learn of new records.
 func (t *tracker) settle(v verdict, survey uint64) {
-	awaited := awaited(v.claims)
+	awaited, yielding := awaited(v.claims), t.yielding(v.claims)
 	for _, c := range v.claims {
 		g, f, log := c.of, c.home, string(c.file.Log)
 		g.mu.Lock()
@@ -168,6 +168,9 @@ func (t *tracker) settle(v verdict, survey uint64) {
 					h.text = f.fingerprint
 				}
 				h.length, h.live, g.missing = h.text.Size, f.role == roleLive && !awaited[c.name], time.Time{}
+				if f.role == roleLive && yielding[c.name] {
+					h.live, h.yields = true, c.name
+				}
 			} else if !c.gone {
 				g.missing = time.Now()
 			}
@@ -179,7 +182,7 @@ func (t *tracker) settle(v verdict, survey uint64) {
 				h.changed = c.changed.path
 			}
 			g.home, g.judged = h, survey
-			if h.live != was.live || h.text != was.text || f != nil && (was.logFile == nil || f.fileStat != was.fileStat || f.base != was.base) {
+			if h.live != was.live || h.yields != was.yields || h.text != was.text || f != nil && (was.logFile == nil || f.fileStat != was.fileStat || f.base != was.base) {
 				g.wake()
 			}
 		}
