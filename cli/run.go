@@ -107,13 +107,13 @@ func (p *Program) run(ctx context.Context, l *line, out, complaints io.Writer) e
 	case tuple && report != nil && s.moves && !report.Moved: // so has that of a move
 		return err
 	case tuple && errors.Is(err, local.ErrSaved):
-		return fmt.Errorf("%w\nnothing is lost: repair the program and run the same command again, which goes on at that tuple; the repair may change the graph as an upgrade may", err)
+		return fmt.Errorf("%w\nnothing is lost: repair the program and run the same command again, which goes on at that tuple, in the step that has failed; the repair may change the graph as an upgrade may", err)
 	case errors.Is(err, local.ErrSaved):
 		return fmt.Errorf("%w\nthe state is saved: the next run may be a changed program", err)
 	case tuple && l.drain:
 		return fmt.Errorf("%w\nnothing is lost: first mend that step for this tuple, change nothing else, and drain with that program", err)
 	case tuple && stop.keeps:
-		return fmt.Errorf("%w\nnothing is lost: repair the program and run the same command again, which goes on at that tuple", err)
+		return fmt.Errorf("%w\nnothing is lost: repair the program and run the same command again, which goes on at that tuple, in the step that has failed", err)
 	case err != nil:
 		return err
 	}
