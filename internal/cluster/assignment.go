@@ -108,6 +108,8 @@ type Assignment struct {
 	Trial uint64 `json:"trial,omitempty"`
 	// Parked is that of the Record. A failed task of these operators is restored once.
 	Parked lifecycle.Operators `json:"parked,omitempty"`
+	// Routine reports that Quiesce is for a restore point.
+	Routine bool `json:"routine,omitempty"`
 	// Changed reports that another program has written the log, and has not drained it.
 	Changed bool `json:"changed,omitempty"`
 	// Start is that of the Record, and Export that of its Handover.

@@ -77,6 +77,7 @@ func (r *Record) Lifecycle() lifecycle.State {
 	}
 	if h := r.Handover; h.Saves() { // also within a Hold that trouble keeps from its end
 		s.Goal, s.Phase, s.Attempt, s.Look, s.StopAfter = h.Goal(), h.Step, h.Attempt, h.Look, h.Stop
+		s.Routine = h.Is(ForPoint)
 	}
 	return s
 }

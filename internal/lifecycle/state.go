@@ -35,6 +35,7 @@ type State struct {
 
 	StopAfter bool // it becomes Stopped at its savepoint
 	Stopped   bool // it reads no input, in whichever Phase
+	Routine   bool // nobody has asked for its savepoint, which is a restore point or a scheduled backup
 
 	// Hold is set from a change of the program or its rules until all tasks stand still with them.
 	Hold bool
@@ -76,7 +77,7 @@ func (s State) Switched(trial uint64) State {
 
 // ended returns the State without its Goal.
 func (s State) ended() State {
-	s.Goal, s.Phase, s.Attempt, s.Look, s.StopAfter = 0, Running, 0, 0, false
+	s.Goal, s.Phase, s.Attempt, s.Look, s.StopAfter, s.Routine = 0, Running, 0, 0, false, false
 	if !s.Stopped {
 		s.Parked = ""
 	}
@@ -106,9 +107,10 @@ type Orders struct {
 	// Probation is set while the earlier plan may yet go on, so the task does nothing that would rule
 	// that out. It ends for good.
 	Probation bool
-	// Parked and Flush are those of the State.
-	Parked Operators
-	Flush  bool
+	// Parked, Flush and Routine are those of the State.
+	Parked  Operators
+	Flush   bool
+	Routine bool
 	// Clean is added by a driver that knows that nothing has run since a drain: see gather.Move.
 	Clean bool
 	// Doubt is added by the driver, which knows who wrote the log.
@@ -125,7 +127,7 @@ type Doubt struct {
 
 // Orders returns those of a State that is stored under a revision above 0.
 func (s State) Orders(revision uint64) Orders {
-	o := Orders{Trial: s.Trial, Probation: s.Phase == Starting, Parked: s.Parked, Flush: s.Flush}
+	o := Orders{Trial: s.Trial, Probation: s.Phase == Starting, Parked: s.Parked, Flush: s.Flush, Routine: s.Routine}
 	if s.Pauses() {
 		o.Quiesce = revision
 	}

@@ -77,7 +77,7 @@ func (h *Handle) LocalState(name string) (inspect.Source, error) {
 // LocalSavepoint implements web.Local.
 func (h *Handle) LocalSavepoint(name string) (savepoint.Blocks, error) {
 	r, err := h.named(name)
-	return live{r}, err
+	return live{run: r}, err
 }
 
 // describe returns the run as a topology with one worker, this process.

@@ -48,7 +48,7 @@ func (r *run) writeParting(ctx context.Context) (id string, err error) {
 		if id, store, err = r.makeStore(ctx); err != nil {
 			return err
 		}
-		return r.export(ctx, executor.Export{ID: id, Store: store, MaxBlock: store.MaxBlock()})
+		return r.export(ctx, executor.Export{ID: id, Store: store, MaxBlock: store.MaxBlock()}, false)
 	})
 	if err != nil {
 		return "", cmp.Or(context.Cause(ctx), err)

@@ -24,7 +24,7 @@ func (h *Handle) Savepoint(ctx context.Context, file string) error {
 	if r == nil {
 		return fmt.Errorf("write savepoint %s: the topology does not run", savepoint.File(file))
 	}
-	_, err := r.save(ctx, savepoint.File(file))
+	_, err := live{run: r}.save(ctx, savepoint.File(file))
 	return err
 }
 
@@ -35,19 +35,22 @@ func broken(err error) bool {
 	return errors.Is(err, executor.ErrNotRunning) || errors.Is(err, task.ErrMoving)
 }
 
-func (r *run) save(ctx context.Context, file savepoint.File) (m *savepoint.Manifest, err error) {
+func (l live) save(ctx context.Context, file savepoint.File) (m *savepoint.Manifest, err error) {
 	if err := file.Writable(ctx); err != nil {
 		return nil, err
 	}
 	err = retry.Do(ctx, attempts, func() error {
-		m, err = file.Write(ctx, live{r})
+		m, err = file.Write(ctx, l)
 		return err
 	})
 	return m, err
 }
 
 // live is the state of a run. Each Read is one attempt at a savepoint, whose blocks go straight to the reader.
-type live struct{ *run }
+type live struct {
+	*run
+	routine bool // see lifecycle.State
+}
 
 // A request is such an attempt. It is its own store.
 type request struct {
@@ -55,6 +58,7 @@ type request struct {
 	ctx              context.Context
 	blocks           chan []byte // the tasks wait while it is full
 	err              error       // when blocks is closed
+	routine          bool        // see lifecycle.State
 	park             string      // if set, it is no attempt, and asks only to park this operator; see askToPark
 }
 
@@ -68,7 +72,7 @@ func (l live) Read(ctx context.Context, _ []string) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		ctx, stop := context.WithCancel(ctx)
 		defer stop()
-		q := &request{ctx: ctx, blocks: make(chan []byte, 4)}
+		q := &request{ctx: ctx, blocks: make(chan []byte, 4), routine: l.routine}
 		if err := l.ask(q); err != nil {
 			yield(nil, err)
 			return
@@ -119,7 +123,7 @@ func (r *run) serve(ctx context.Context, q *request) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	defer context.AfterFunc(q.ctx, func() { stop(context.Cause(q.ctx)) })()
-	q.err = r.export(ctx, executor.Export{ID: newID(), Store: q})
+	q.err = r.export(ctx, executor.Export{ID: newID(), Store: q}, q.routine)
 	close(q.blocks)
 }
 
@@ -132,7 +136,7 @@ type export struct {
 
 // export makes one attempt at a savepoint. A reader cannot take blocks back, so the caller repeats
 // one that is broken.
-func (r *run) export(ctx context.Context, x executor.Export) error {
+func (r *run) export(ctx context.Context, x executor.Export, routine bool) error {
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
 	ctx, stop := context.WithCancelCause(ctx)
@@ -153,6 +157,7 @@ func (r *run) export(ctx context.Context, x executor.Export) error {
 	}
 	r.saving = e
 	r.begin(lifecycle.ToSave)
+	r.life.Routine = routine // it counts from the drain on
 	err := r.drive(ctx)
 	if r.saving = nil; err != nil {
 		next := r.life.Abandon(err.Error(), false).Next

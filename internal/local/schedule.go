@@ -82,7 +82,7 @@ func (r *run) backUp(ctx context.Context) {
 	}
 	s := r.schedule()
 	s.Take = func(ctx context.Context, to savepoint.File) error {
-		_, err := r.save(ctx, to)
+		_, err := live{run: r, routine: true}.save(ctx, to)
 		return err
 	}
 	failed := func(err error) { r.tell(slog.LevelWarn, Event{Kind: NotSaved, Source: "state", Err: err}) }

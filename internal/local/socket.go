@@ -13,7 +13,7 @@ func (r *run) listen() (stop func()) {
 		return func() {}
 	}
 	mux := http.NewServeMux()
-	jobdir.HandleSavepoints(mux, live{r}, broken)
+	jobdir.HandleSavepoints(mux, live{run: r}, broken)
 	jobdir.HandleState(mux, asked{r})
 	stop, err := jobdir.Serve(r.opt.Dir, mux)
 	if err != nil {

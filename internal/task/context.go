@@ -110,6 +110,8 @@ func (x *taskContext) Adopt(step string, h gather.Heir) gather.Move {
 		Changed:   func() { x.sink.changed = !x.cfg.ReadOnly },
 		Remind:    x.sink.remind,
 		Draining:  func() bool { return x.phase.draining && !x.phase.parked },
+		Settle:    func() { x.sink.settles = !x.cfg.ReadOnly },
+		Settling:  x.phase.settling,
 		Notice:    func(text string) { x.warn(step, text) },
 		Void:      func() { x.sink.void = !x.cfg.ReadOnly },
 		Warn:      func(text string) { x.cfg.Log.Warn(text, zap.String("step", step)) },

@@ -19,6 +19,7 @@ type phase struct {
 	trial    uint64 // see Core.Proven; 0: none, or it is over
 	draining bool   // as the machine knows it; see Core.heed
 	parked   bool   // likewise
+	routine  bool   // Orders.Routine, as of the last Core.heed
 
 	// On probation the earlier program may yet go on. A spout releases no input, and an operator
 	// with effects outside is not run. The others work, so that a fault in them shows.
@@ -36,6 +37,9 @@ func newPhase(orders func() *lifecycle.Orders) phase {
 
 // quiesce returns the number of the standstill that is asked for; 0: the task continues.
 func (p *phase) quiesce() uint64 { return p.orders().Quiesce }
+
+// settling implements gather.Move.Settling.
+func (p *phase) settling() bool { return p.draining && !p.parked && !p.routine }
 
 // mayRollBack is onProbation for any goroutine.
 func (p *phase) mayRollBack() bool { return p.orders().Probation }
@@ -59,8 +63,9 @@ func (p *phase) onProbation() bool {
 
 // heed tells the machine when a drain begins or ends, and when a sink is due.
 func (c *Core) heed() {
-	number := c.phase.quiesce()
-	draining := number != 0 && number != Hold
+	orders := c.phase.orders()
+	draining := orders.Quiesce != 0 && orders.Quiesce != Hold
+	c.phase.routine = orders.Routine
 	if parked := draining && c.toPark(); draining != c.phase.draining || parked != c.phase.parked {
 		c.phase.draining, c.phase.parked = draining, parked
 		ev := recovery.Event{Kind: recovery.Drain}
@@ -104,7 +109,7 @@ func (c *Core) approachFailure() {
 func (c *Core) Quiesced() (number uint64, is bool) {
 	number = c.phase.quiesce()
 	return number, number != 0 && (c.phase.draining || number == Hold) && c.phase.parked == (c.phase.draining && c.toPark()) &&
-		c.work.Kind == 0 && !c.Lingers() && c.snapshots.capture == nil && c.err == nil && c.sink.settled() && c.machine.Status().Clean
+		(number == Hold || c.phase.routine == c.phase.orders().Routine) && c.work.Kind == 0 && !c.Lingers() && c.snapshots.capture == nil && c.err == nil && c.sink.settled() && c.machine.Status().Clean
 }
 
 // Holders returns status.Task.Holders.

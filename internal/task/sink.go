@@ -25,6 +25,7 @@ type sink struct {
 	void       bool          // see gather.Move.Void
 	changed    bool          // see gather.Move.Changed
 	remindAt   recovery.Tick // see gather.Move.Remind; 0: never
+	settles    bool          // see gather.Move.Settle
 	recordBy   int           // so many snapshots must be stored before the takeover
 	occupying  bool          // its first tuple has come, and the snapshot before that is not asked for yet
 
@@ -80,8 +81,8 @@ func (d *sink) remind(after time.Duration) {
 // askIfDue asks for the snapshot that a sink wants to be reminded by. A task that is held or parked
 // must stand still, as its timers do.
 func (d *sink) askIfDue() {
-	if d.remindAt != 0 && (d.phase.draining && !d.phase.parked || d.now >= d.remindAt && d.phase.quiesce() == 0) {
-		d.remindAt = 0
+	if d.remindAt != 0 && (d.phase.draining && !d.phase.parked || d.now >= d.remindAt && d.phase.quiesce() == 0) || d.settles && d.phase.settling() {
+		d.remindAt, d.settles = 0, false
 		d.handle(recovery.Event{Kind: recovery.SinkDue})
 	}
 }

@@ -158,7 +158,7 @@ func (w *worker) repeats(alias msgid.Alias) bool {
 
 // ordersOf returns the part of an assignment that comes from package lifecycle.
 func ordersOf(a *cluster.Assignment) *lifecycle.Orders {
-	o := &lifecycle.Orders{Trial: a.Trial, Probation: a.Start != nil && a.Start.Probation, Parked: a.Parked, Flush: a.Start.Flushes()}
+	o := &lifecycle.Orders{Trial: a.Trial, Probation: a.Start != nil && a.Start.Probation, Parked: a.Parked, Flush: a.Start.Flushes(), Routine: a.Routine}
 	if a.Quiesce {
 		o.Quiesce = a.Revision
 	}

@@ -41,6 +41,9 @@ type Move struct {
 	// does. Draining reports whether one has begun. Both are nil like Here.
 	Remind   func(after time.Duration)
 	Draining func() bool
+	// Settle and Settling are the same for a drain that a user has asked for, and so not for that of a restore point.
+	Settle   func()
+	Settling func() bool
 	// Notice is Warn of a Warner for what only this task has met. It is nil like Here.
 	Notice func(text string)
 
