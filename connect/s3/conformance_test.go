@@ -93,7 +93,8 @@ func TestWithStore(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, *place){
 		"rolls by time": rollsByTime, "rolls by size": rollsBySize, "drain publishes": drainPublishes, "lost answers": lostAnswers,
 		"no conditions": noConditions, "lost chunk": lostChunk, "lost head": lostHead, "staging put back": stagingPutBack,
-		"leftovers": leftovers, "stored": storedStaging,
+		"leftovers": leftovers, "stored": storedStaging, "routine drains": routineDrains, "names keep order": namesKeepOrder,
+		"slow publishing": slowPublishing, "new prefix": newPrefix, "own output": ownOutput,
 		"formats": formats, "selection": selection, "damaged object": damagedObject, "replaced object": replacedObject, "full prefix": fullPrefix,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, newPlace(t)) })

@@ -9,7 +9,9 @@ import (
 	"hash/crc32"
 	"io"
 	"math/rand/v2"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -17,6 +19,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/base/build"
 	"github.com/askback/askback/internal/connector/bucket"
+	"github.com/askback/askback/internal/connector/parts"
 	"github.com/askback/askback/internal/stored"
 )
 
@@ -36,11 +39,14 @@ type head struct {
 // A part is chunks of one form.
 type part struct {
 	Name   string    `json:"name"`
-	Open   string    `json:"open,omitempty"` // the program and form that may add to it; "" if it is sealed
+	Open   string    `json:"open,omitempty"` // the program, number of tasks and form that may add to it; "" if it is sealed
 	Since  time.Time `json:"since"`
 	Size   int64     `json:"size"`
 	Chunks []chunks  `json:"chunks"`
 }
+
+// ofPart matches the key of an object that a sink has published.
+var ofPart = regexp.MustCompile(`(^|/)part-\d{10}-\d+-[0-9a-f]{16}[^/]*$`)
 
 // seal completes the name. No other records get that one, not even from a head that is put back.
 func (p *part) seal() {
@@ -65,12 +71,16 @@ type output struct {
 	task   bolt.Task
 	form   form
 
-	mu     sync.Mutex // over a whole call
+	mu     sync.Mutex // from a look at the head until the next one is written
 	head   head       // as it was written last
 	etag   string
+	unsure error  // of a writeHead that may have succeeded. None follows until the head is read again
 	opener string // see part.Open
 	last   int64  // the number of the last chunk
+	ahead  bool   // the head's Number has been raised to those of the other tasks
 	tidy   bool   // nothing is left of earlier writers but what the head lists
+
+	spools spools
 }
 
 func (o *output) staging() string {
@@ -84,11 +94,14 @@ func (o *output) chunkKey(writer string, n int64) string {
 	return fmt.Sprintf("%s%s-%010d", o.chunkDir(), writer, n)
 }
 
+// firstKey names a part from its beginning on.
+func (o *output) firstKey(p *part) string { return o.chunkKey(p.Chunks[0].Writer, p.Chunks[0].First) }
+
 // Claim implements sink.Conn.
 func (o *output) Claim(ctx context.Context) (string, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.opener = fmt.Sprintf("%s %x", build.Program(), crc32.Checksum(fmt.Append(nil, o.form, o.framer.Dialect), castagnoli))
+	o.opener = fmt.Sprintf("%s %d %x", build.Program(), o.task.Parallel, crc32.Checksum(fmt.Append(nil, o.form, o.framer.Dialect), castagnoli))
 	if err := o.checkConditions(ctx); err != nil {
 		return "", outage(err)
 	}
@@ -107,7 +120,7 @@ func (o *output) Claim(ctx context.Context) (string, error) {
 			if p.Since.After(time.Now()) { // by the clock of another machine
 				p.Since = time.Now()
 			}
-			if p.Open != o.opener {
+			if p.Open != o.opener || p.Size >= o.roll {
 				p.seal()
 			}
 		}
@@ -133,6 +146,7 @@ func (o *output) read(ctx context.Context, key string, into *bytes.Buffer) (etag
 // readHead sets the condition of the next writeHead.
 func (o *output) readHead(ctx context.Context) (h head, err error) {
 	var text bytes.Buffer
+	o.unsure = nil
 	if o.etag, err = o.read(ctx, o.headKey(), &text); bucket.Missing(err) {
 		o.etag = bucket.Absent
 		return h, nil
@@ -142,7 +156,7 @@ func (o *output) readHead(ctx context.Context) (h head, err error) {
 	switch where, err := o.bucket.Address(o.headKey()), json.Unmarshal(text.Bytes(), &h); {
 	case h.Version > stored.ObjectSink:
 		return h, bolt.Permanent(&stored.NewerError{What: where})
-	case err != nil || h.Version < 1:
+	case err != nil || h.Version < 1 || slices.ContainsFunc(h.Parts, func(p part) bool { return len(p.Chunks) == 0 }):
 		return h, bolt.Permanent(fmt.Errorf("%s: %w: put it back, or remove it and resume with the sink declared AtLeastOnce", where, errDamaged))
 	}
 	return h, nil
@@ -171,8 +185,38 @@ func (o *output) parseChunkKey(key string) (epoch int64, writer string, n int64,
 
 func (o *output) begin(h *head, open string) *part {
 	h.Number++
-	h.Parts = append(h.Parts, part{Name: fmt.Sprintf("part-%d-%08d", o.task.Alias.Index, h.Number), Open: open, Since: time.Now()})
+	h.Parts = append(h.Parts, part{Name: fmt.Sprintf("part-%010d-%d", h.Number, o.task.Alias.Index), Open: open, Since: time.Now()})
 	return &h.Parts[len(h.Parts)-1]
+}
+
+// others returns the outputs of the sink's other tasks, also of those that it no longer has.
+func (o *output) others(ctx context.Context) (all []*output, err error) {
+	for h, err := range o.bucket.List(ctx, o.staging()+"head-") {
+		if err != nil {
+			return nil, err
+		}
+		if index, err := strconv.Atoi(strings.TrimPrefix(h.Key, o.staging()+"head-")); err == nil && index != o.task.Alias.Index {
+			other := &output{options: o.options, records: records{framer: parts.Framer{Extension: o.framer.Extension, Packer: o.framer.Packer}}, bucket: o.bucket, prefix: o.prefix, task: o.task}
+			other.task.Alias.Index, all = index, append(all, other)
+		}
+	}
+	return all, nil
+}
+
+// overtake has an incarnation's parts numbered above those of all tasks, since a rescale may have brought it their keys.
+func (o *output) overtake(ctx context.Context, h *head) error {
+	if o.ahead {
+		return nil
+	}
+	others, err := o.others(ctx)
+	numbers := make([]int64, len(others))
+	err = cmp.Or(err, each(len(others), atOnce, func(i int) error {
+		its, err := others[i].readHead(ctx)
+		numbers[i] = its.Number
+		return err
+	}))
+	h.Number, o.ahead = slices.Max(append(numbers, h.Number)), err == nil
+	return err
 }
 
 type fencedError struct{ where string }
@@ -184,7 +228,7 @@ func (e *fencedError) Error() string {
 // writeHead replaces the head, unless another writer has.
 func (o *output) writeHead(ctx context.Context, h head) error {
 	text, err := json.Marshal(h)
-	if err != nil {
+	if err = cmp.Or(o.unsure, err); err != nil {
 		return err
 	}
 	condition := o.etag
@@ -195,10 +239,10 @@ func (o *output) writeHead(ctx context.Context, h head) error {
 	if bucket.Changed(err) || bucket.Missing(err) {
 		var now bytes.Buffer // it is ours if only the answer was lost
 		if etag, err = o.read(ctx, o.headKey(), &now); bucket.Missing(err) || err == nil && !bytes.Equal(now.Bytes(), text) {
-			return &fencedError{o.bucket.Address(o.headKey())}
+			err = &fencedError{o.bucket.Address(o.headKey())}
 		}
 	}
-	if err == nil {
+	if o.unsure = err; err == nil {
 		o.head, o.etag = h, etag
 	}
 	return err
@@ -245,10 +289,14 @@ func (o *output) Commit(ctx context.Context, position string) error {
 	if len(o.batch) > 0 {
 		chunk, size := o.encode(o.form)
 		o.last++
-		if _, err := o.bucket.Put(ctx, o.chunkKey(h.Writer, o.last), "", bytes.NewReader(chunk), int64(len(chunk))); err != nil {
+		key := o.chunkKey(h.Writer, o.last)
+		if _, err := o.bucket.Put(ctx, key, "", bytes.NewReader(chunk), int64(len(chunk)), bucket.Unsigned); err != nil {
 			return outage(err)
 		}
 		if len(h.Parts) == 0 || h.Parts[len(h.Parts)-1].Open == "" {
+			if err := o.overtake(ctx, &h); err != nil {
+				return outage(err)
+			}
 			o.begin(&h, o.opener)
 		}
 		p := &h.Parts[len(h.Parts)-1]
@@ -258,9 +306,18 @@ func (o *output) Commit(ctx context.Context, position string) error {
 		} else {
 			p.Chunks = append(p.Chunks, chunks{h.Writer, o.last, o.last})
 		}
+		if s, err := o.spools.of(o.firstKey(p)); err == nil {
+			_, _ = s.add(key, chunk) // else it is downloaded, and a full disk shows then
+		}
+		if p.Size >= o.roll {
+			p.seal()
+		}
 	}
 	return outage(o.writeHead(ctx, h))
 }
 
 // Close implements sink.Conn.
-func (o *output) Close() error { return o.bucket.Close() }
+func (o *output) Close() error {
+	o.spools.dropAll()
+	return o.bucket.Close()
+}

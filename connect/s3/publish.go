@@ -10,10 +10,7 @@ import (
 	"io"
 	"io/fs"
 	"maps"
-	"os"
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -23,7 +20,6 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/bucket"
-	"github.com/askback/askback/internal/connector/parts"
 )
 
 // Due implements sink.Publisher.
@@ -31,23 +27,36 @@ func (o *output) Due() time.Time {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	switch all := o.head.Parts; {
-	case len(all) == 0 && o.tidy:
-		return time.Time{}
-	case len(all) == 1 && all[0].Open != "" && all[0].Size < o.roll:
+	case !o.tidy || len(all) > 0 && all[0].Open == "":
+		return time.Unix(0, 0)
+	case len(all) > 0:
 		return all[0].Since.Add(o.every)
 	}
-	return time.Unix(0, 0)
+	return time.Time{}
+}
+
+// Full implements sink.Publisher. One part is filled while the one before it is published.
+func (o *output) Full() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return len(o.head.Parts) > 1 && o.head.Parts[1].Open == ""
 }
 
 // Publish implements sink.Publisher.
-func (o *output) Publish(ctx context.Context) (err error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
+func (o *output) Publish(ctx context.Context, all bool) error {
 	if !o.tidy && o.task.Alias.Index == 0 {
-		err = o.publishRetired(ctx)
+		if err := o.publishRetired(ctx); err != nil {
+			return outage(err)
+		}
 	}
-	if err == nil {
-		err = o.publishParts(ctx)
+	due, err := o.sealDue(ctx, all)
+	for i := 0; i < len(due) && err == nil; i++ {
+		if err = o.publishPart(ctx, due[i]); err == nil {
+			err = o.rewriteHead(ctx, 1)
+		}
+	}
+	if _, local := errors.AsType[*fs.PathError](err); local {
+		err = fmt.Errorf("the sink makes its objects in the temporary directory: make room there, or set TMPDIR: %w", err)
 	}
 	if err == nil {
 		err = o.sweep(ctx)
@@ -58,75 +67,81 @@ func (o *output) Publish(ctx context.Context) (err error) {
 
 // publishRetired publishes for tasks that the sink no longer has. They have left parts only if their drain could not reach the store.
 func (o *output) publishRetired(ctx context.Context) error {
-	for h, err := range o.bucket.List(ctx, o.staging()+"head-") {
-		if err != nil {
-			return err
-		}
-		index, err := strconv.Atoi(strings.TrimPrefix(h.Key, o.staging()+"head-"))
-		if err != nil || index < max(1, o.task.Parallel) {
+	others, err := o.others(ctx)
+	for _, other := range others {
+		if other.task.Alias.Index < o.task.Parallel {
 			continue
 		}
-		other := &output{options: o.options, records: records{framer: parts.Framer{Extension: o.framer.Extension, Packer: o.framer.Packer}}, bucket: o.bucket, prefix: o.prefix, task: o.task}
-		other.task.Alias.Index = index
 		left, err := other.readHead(ctx)
 		if err == nil && len(left.Parts) > 0 {
 			if _, err = other.Claim(ctx); err == nil {
-				err = other.Publish(ctx)
+				err = other.Publish(ctx, true)
 			}
 		}
 		if err != nil {
 			return err
 		}
 	}
-	return nil
+	return err
 }
 
-func (o *output) publishParts(ctx context.Context) error {
+// sealDue seals the open part if its time is over, or all are asked for. It returns the sealed ones.
+func (o *output) sealDue(ctx context.Context, all bool) ([]part, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	h, last := o.head, len(o.head.Parts)-1
+	if last < 0 || h.Parts[last].Open == "" {
+		return h.Parts, nil
+	} else if !all && time.Since(h.Parts[last].Since) < o.every {
+		return h.Parts[:last], nil
+	}
+	h.Parts = slices.Clone(h.Parts)
+	h.Parts[last].seal()
+	return h.Parts, o.writeHead(ctx, h)
+}
+
+// rewriteHead writes the head without its first parts, which are published.
+func (o *output) rewriteHead(ctx context.Context, without int) error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
 	h := o.head
-	if n := len(h.Parts); n > 0 && h.Parts[n-1].Open != "" {
-		h.Parts = slices.Clone(h.Parts)
-		h.Parts[n-1].seal()
-		if err := o.writeHead(ctx, h); err != nil {
-			return err
-		}
-	}
-	for len(h.Parts) > 0 {
-		err := o.publishPart(ctx, h.Parts[0])
-		if _, local := errors.AsType[*fs.PathError](err); local {
-			return fmt.Errorf("the sink makes its objects in the temporary directory: make room there, or set TMPDIR: %w", err)
-		} else if err != nil {
-			return err
-		}
-		h.Parts = h.Parts[1:]
-		if err := o.writeHead(ctx, h); err != nil {
-			return err
-		}
-	}
-	return nil
+	h.Parts = h.Parts[without:]
+	return o.writeHead(ctx, h)
 }
 
-// sweep removes the chunks when the head lists none. Those of a later epoch are a successor's.
+// sweep removes the chunks that no head will list again. Those of a later epoch are a successor's.
 func (o *output) sweep(ctx context.Context) error {
+	o.mu.Lock()
+	h, last, err := o.head, o.last, o.unsure
+	if o.mu.Unlock(); err != nil {
+		return err
+	}
 	var keys []string
 	for c, err := range o.bucket.List(ctx, o.chunkDir()) {
 		if err != nil {
 			return err
 		}
-		if epoch, writer, _, is := o.parseChunkKey(c.Key); is && (epoch < o.head.Epoch || writer == o.head.Writer) {
+		if epoch, writer, n, is := o.parseChunkKey(c.Key); is && (epoch < h.Epoch || writer == h.Writer && n <= last) && !h.lists(writer, n) {
 			keys = append(keys, c.Key)
 		}
 	}
 	return each(len(keys), atOnce, func(i int) error { return o.bucket.Delete(ctx, keys[i]) })
 }
 
+func (h *head) lists(writer string, n int64) bool {
+	return slices.ContainsFunc(h.Parts, func(p part) bool {
+		return slices.ContainsFunc(p.Chunks, func(c chunks) bool { return c.Writer == writer && c.First <= n && n <= c.Last })
+	})
+}
+
 // publishPart makes one object at a time. So memory holds a few chunks and what the format needs, whatever the number of folders.
 func (o *output) publishPart(ctx context.Context, p part) error {
-	spool, err := newTemp()
+	spool, err := o.spools.of(o.firstKey(&p))
 	if err != nil {
 		return err
 	}
-	defer spool.remove()
-	f, folders, err := o.download(ctx, p, spool.File)
+	defer o.spools.drop(o.firstKey(&p))
+	f, folders, err := o.download(ctx, p, spool)
 	if err != nil {
 		return err
 	}
@@ -161,8 +176,8 @@ func (o *output) publishPart(ctx context.Context, p part) error {
 // givenUp is the content by which a user gives up a chunk.
 const givenUp = "lost"
 
-// download copies the chunks of a part to a file, and returns where that has the records of each folder.
-func (o *output) download(ctx context.Context, p part, spool *os.File) (f form, folders map[string][]*io.SectionReader, err error) {
+// download completes the spool of a part, and returns where that has the records of each folder.
+func (o *output) download(ctx context.Context, p part, spool *spool) (f form, folders map[string][]*io.SectionReader, err error) {
 	var keys []string
 	for _, c := range p.Chunks {
 		for n := c.First; n <= c.Last; n++ {
@@ -170,31 +185,36 @@ func (o *output) download(ctx context.Context, p part, spool *os.File) (f form, 
 		}
 	}
 	var mu sync.Mutex
-	var size atomic.Int64
+	buffers := sync.Pool{New: func() any { return new(bytes.Buffer) }}
 	found, mean := make([]map[string]*io.SectionReader, len(keys)), p.Size/int64(max(1, len(keys)))
-	err = each(len(keys), int(downloadBytes/(1+mean)), func(i int) error {
-		var chunk bytes.Buffer
-		_, err := o.read(ctx, keys[i], &chunk)
+	err = each(len(keys), int(downloadBytes/(1+mean)), func(i int) (err error) {
+		chunk := buffers.Get().(*bytes.Buffer)
+		defer buffers.Put(chunk)
+		at, kept := spool.read(keys[i], chunk)
+		if !kept {
+			if _, err = o.read(ctx, keys[i], chunk); err == nil {
+				at, err = spool.add(keys[i], chunk.Bytes())
+			}
+		}
 		if err == nil && string(bytes.TrimSpace(chunk.Bytes())) != givenUp {
 			var its form
-			at := size.Add(int64(chunk.Len())) - int64(chunk.Len())
 			found[i] = map[string]*io.SectionReader{}
-			if its, err = decodeChunk(chunk.Bytes(), func(folder []byte, from, n int) {
+			its, err = decodeChunk(chunk.Bytes(), func(folder []byte, from, n int) {
 				found[i][string(folder)] = io.NewSectionReader(spool, at+int64(from), int64(n))
-			}); err == nil {
-				_, err = spool.WriteAt(chunk.Bytes(), at)
-			}
+			})
 			mu.Lock()
 			f = its
 			mu.Unlock()
 		}
-		if bucket.Missing(err) || err == errDamaged {
+		if kept && err != nil {
+			return fmt.Errorf("the copy of %s in the temporary directory is damaged", o.bucket.Address(keys[i]))
+		} else if bucket.Missing(err) || err == errDamaged {
 			return fmt.Errorf("%s %w: put it back; or, to go on without them, put the text %q there", o.bucket.Address(keys[i]), errLost, givenUp)
 		}
 		return err
 	})
 	if errors.Is(err, errLost) { // unless a successor has published it
-		err = cmp.Or(o.writeHead(ctx, o.head), err)
+		err = cmp.Or(o.rewriteHead(ctx, 0), err)
 	}
 	folders = map[string][]*io.SectionReader{}
 	for _, chunk := range found {
@@ -210,7 +230,7 @@ var errLost = errors.New("had records that are not published yet, and is gone or
 // A part of an hour has thousands of small chunks, so requests overlap, up to these bounds.
 const (
 	atOnce        = 16
-	downloadBytes = 32 << 20
+	downloadBytes = 16 << 20
 )
 
 // each calls f for 0 to n-1, on up to so many goroutines, until one fails.
@@ -269,21 +289,4 @@ func (r *stagedText) Read(p []byte) (n int, err error) {
 	n = copy(p, r.rest)
 	r.rest = r.rest[n:]
 	return n, nil
-}
-
-// A temp is a file that a kill does not leave behind, where the system allows that.
-type temp struct {
-	*os.File
-	named bool
-}
-
-func newTemp() (temp, error) {
-	f, err := os.CreateTemp("", "askback-s3-")
-	return temp{f, err == nil && os.Remove(f.Name()) != nil}, err
-}
-
-func (t temp) remove() {
-	if t.Close(); t.named {
-		_ = os.Remove(t.Name()) // nothing needs its content
-	}
 }

@@ -34,11 +34,11 @@ type options struct {
 }
 
 // Roll ends a part when the records of all its folders have n bytes, before any compression: 128 MiB by
-// default, and 4 GiB at most. Publishing takes up to twice as much room in the temporary directory.
+// default, and 4 GiB at most. A task takes up to three times as much room in the temporary directory.
 func Roll(n int64) Option { return func(o *options) { o.roll = n } }
 
 // RollEvery ends a part when its first record has waited for d, also if no further value comes; a minute by
-// default. The time counts across restarts. A drain, a savepoint and the end of the input end the part at once.
+// default. The time counts across restarts. A drain, a savepoint that is asked for, and the end of the input end the part at once.
 func RollEvery(d time.Duration) Option { return func(o *options) { o.every = d } }
 
 // FolderByTime writes each value into the folder of its time:
@@ -75,7 +75,7 @@ func TakeOver() Option { return func(o *options) { o.runtime.TakeOver = true } }
 // Write returns a sink that writes each value exactly once to objects below a prefix, s3://bucket/prefix.
 //
 // A task gathers its values to a part, which becomes one object in each folder for which it has values:
-// FOLDER/part-TASK-NUMBER-RANDOM.EXTENSION. An object appears whole, and never changes. Until then its
+// FOLDER/part-NUMBER-TASK-RANDOM.EXTENSION. An object appears whole, and never changes. Until then its
 // records are staged in the folder _askback of the prefix, which also has the sink's position: leave that alone.
 func Write[T any](c Config, f format.Format[T], prefix string, opts ...Option) stream.Sink[T] {
 	o := newOptions(c, prefix, opts)
@@ -100,7 +100,7 @@ func Write[T any](c Config, f format.Format[T], prefix string, opts ...Option) s
 
 func newOptions(c Config, prefix string, opts []Option) *options {
 	// Each commit costs two requests, and nobody sees it.
-	o := &options{config: c, address: prefix, roll: 128 << 20, every: time.Minute, runtime: sink.Options{Interval: time.Second, MaxRecords: 1 << 18}}
+	o := &options{config: c, address: prefix, roll: 128 << 20, every: time.Minute, runtime: sink.Options{Interval: time.Second}}
 	for _, opt := range opts {
 		opt(o)
 	}
@@ -123,7 +123,8 @@ func newCore(o *options, derive func() (parts.Framer, error)) *sink.Writer {
 		return out, nil
 	}, o.runtime)
 	core.Remedy = func() string {
-		return sink.GoOnWith("AtLeastOnce") + ". That does not bring back staged records that were removed from the folder " + stagingFolder
+		return sink.GoOnWith("AtLeastOnce") + ". That does not bring back staged records that were removed from the folder " + stagingFolder +
+			", or that lie below another prefix. To change the prefix or the bucket, drain the job with the old one, and then give --write-again " + core.Step()
 	}
 	return core
 }

@@ -90,6 +90,8 @@ type feed struct {
 	t         *testing.T
 	file, dir string
 	want      []string
+	key       func(string) string // nil: lines go to any task
+	options   []askback.Option
 }
 
 func newFeed(t *testing.T, p *place) *feed {
@@ -112,8 +114,12 @@ func (f *feed) add(lines int) {
 func (f *feed) start(tasks int, as format.Format[string], options ...s3.Option) *run {
 	top := stream.New("job")
 	sink := s3.Write(f.config(), as, f.at("out"), append(options, s3.CommitEvery(10*time.Millisecond))...)
-	stream.To(stream.From(top, "in", files.Follow(format.Text(), f.file)).Rebalance(), "out", sink).Parallel(tasks)
-	return start(f.t, top, askback.WithDir(f.dir))
+	if lines := stream.From(top, "in", files.Follow(format.Text(), f.file)); f.key == nil {
+		stream.To(lines.Rebalance(), "out", sink).Parallel(tasks)
+	} else {
+		stream.ToKeyed(stream.KeyBy(lines, f.key), "out", sink).Parallel(tasks)
+	}
+	return start(f.t, top, append(f.options, askback.WithDir(f.dir))...)
 }
 
 const staging = "out/_askback/job/out/"
@@ -156,7 +162,7 @@ func rollsByTime(t *testing.T, p *place) {
 	}
 	for _, key := range p.published() {
 		for _, line := range strings.Fields(string(p.Get(t, p.bucket, key))) {
-			if !strings.HasPrefix(key, "out/dt=2026-03-05/digit="+digit(line)+"/part-0-") || !strings.HasSuffix(key, ".txt") {
+			if !strings.HasPrefix(key, "out/dt=2026-03-05/digit="+digit(line)+"/part-0") || !strings.HasSuffix(key, ".txt") {
 				t.Fatalf("%s has %s", key, line)
 			}
 		}
@@ -199,6 +205,104 @@ func drainPublishes(t *testing.T, p *place) {
 	if got := p.lines(); len(p.published()) != 1 || len(got) == 0 || !slices.Equal(got, f.want[:len(got)]) {
 		t.Errorf("after the drain: %d lines in %v", len(got), p.published())
 	}
+}
+
+// Restore points and scheduled backups leave the part open. A savepoint that is asked for ends it.
+func routineDrains(t *testing.T, p *place) {
+	f, backups := newFeed(t, p), t.TempDir()
+	var job askback.Job
+	f.options = []askback.Option{askback.WithRestorePointEvery(30 * time.Millisecond), askback.WithSavepointEvery(backups, 50*time.Millisecond, 0), askback.WithJob(&job)}
+	r := f.start(1, format.Text(), s3.RollEvery(time.Hour))
+	f.stage(r, 0)
+	before := len(must.Get(os.ReadDir(backups)))
+	r.await("some backups", func() bool { f.add(10); return len(must.Get(os.ReadDir(backups))) > before+4 })
+	if keys := p.published(); len(keys) > 0 {
+		t.Errorf("published: %v", keys)
+	}
+	before = len(must.Get(os.ReadDir(backups)))
+	r.await("a backup after the last line", func() bool { return len(must.Get(os.ReadDir(backups))) > before+2 })
+	must.Do(t, job.Savepoint(t.Context(), filepath.Join(t.TempDir(), "asked")))
+	if keys := p.published(); len(keys) != 1 {
+		t.Errorf("after the savepoint: %v", keys)
+	}
+}
+
+// The objects have each key's values in the order of their names, through rescales.
+func namesKeepOrder(t *testing.T, p *place) {
+	f := newFeed(t, p)
+	f.key = func(line string) string { return line[len(line)-1:] }
+	for _, tasks := range []int{1, 4, 2, 4, 1} {
+		r := f.start(tasks, format.Text(), s3.RollEvery(time.Millisecond))
+		for _, lines := range []int{20, 1, 1} { // so one task has more parts than the others
+			f.add(lines)
+			r.await("all lines", f.complete)
+		}
+		r.drain()
+	}
+	f.check()
+	last := map[string]string{}
+	for _, line := range p.lines() {
+		if line < last[f.key(line)] {
+			t.Fatalf("%s follows %s in %v", line, last[f.key(line)], p.published())
+		}
+		last[f.key(line)] = line
+	}
+}
+
+// Commits go on while a part is published, until the next one is full too.
+func slowPublishing(t *testing.T, p *place) {
+	goOn := make(chan struct{})
+	p.front.Set(func(w http.ResponseWriter, r *http.Request, store http.Handler) {
+		if r.Method == http.MethodPut && strings.Contains(r.URL.Path, "/part-") {
+			body := must.Get(io.ReadAll(r.Body)) // only then the server sees that the client has gone
+			select {
+			case <-goOn:
+			case <-r.Context().Done():
+			}
+			r.Body = io.NopCloser(bytes.NewReader(body))
+		}
+		store.ServeHTTP(w, r)
+	})
+	f := newFeed(t, p)
+	r := f.start(1, format.Text(), s3.RollEvery(time.Hour), s3.Roll(3000))
+	f.stage(r, 0)
+	r.await("a second part", func() bool {
+		f.add(50)
+		return bytes.Count(p.Get(t, p.bucket, staging+"head-0"), []byte(`"name"`)) == 2
+	})
+	f.add(2000)
+	close(goOn)
+	r.await("all lines to be read", func() bool { f.add(300); return len(p.lines()) > 3000 })
+	r.stop()
+	f.start(1, format.Text(), s3.RollEvery(time.Millisecond)).await("all lines in order", func() bool { return slices.Equal(p.lines(), f.want) })
+}
+
+// A new prefix is refused with a remedy that works.
+func newPrefix(t *testing.T, p *place) {
+	f := newFeed(t, p)
+	f.add(10)
+	r := f.start(1, format.Text(), s3.RollEvery(time.Millisecond))
+	r.await("all lines", f.complete)
+	r.drain()
+	p.bucket = p.NewBucket(t)
+	f.start(1, format.Text()).says("and then give --write-again out")
+	f.add(1)
+	f.options = []askback.Option{askback.WithWriteAgain("out")}
+	f.start(1, format.Text(), s3.RollEvery(time.Millisecond)).await("the new line", func() bool { return slices.Equal(p.lines(), f.want[10:]) })
+}
+
+// A job does not read what it has written.
+func ownOutput(t *testing.T, p *place) {
+	p.Put(t, p.bucket, "first.txt", []byte("a\n"))
+	dir := t.TempDir()
+	run := func(source *s3.Source[string]) *run {
+		top := stream.New("job")
+		stream.To(stream.From(top, "in", source.Every(10*time.Millisecond)), "out", s3.Write(p.config(), format.Text(), p.at("out"), s3.RollEvery(time.Millisecond), s3.CommitEvery(time.Millisecond)))
+		return start(t, top, askback.WithDir(dir))
+	}
+	run(s3.Watch(p.config(), format.Text(), p.at(""))).says("lies in the output of the topology's own sink, " + p.at("out/"))
+	p.Put(t, p.bucket, "second.txt", []byte("b\n"))
+	run(s3.Watch(p.config(), format.Text(), p.at("")).Exclude("out")).await("both lines", func() bool { return slices.Equal(p.lines(), []string{"a", "b"}) })
 }
 
 // The SDK repeats a write whose answer is lost, and its condition then fails. That restarts no task.
@@ -331,22 +435,23 @@ func leftovers(t *testing.T, p *place) {
 			text = must.Get(gzip.NewReader(text))
 		}
 		_, ext, _ := strings.Cut(key, ".")
-		got = append(got, fmt.Sprintf("%.10s %s %.5s", key, ext, must.Get(io.ReadAll(text))))
+		got = append(got, fmt.Sprintf("task %s %s %.5s", strings.Split(key, "-")[2], ext, must.Get(io.ReadAll(text))))
 	}
-	if want := []string{"out/part-0 txt.gz line-", `out/part-0 jsonl "line`, "out/part-1 txt.gz line-"}; !slices.Equal(got, want) {
+	slices.Sort(got[:2]) // the earlier tasks may have any numbers
+	if want := []string{"task 0 txt.gz line-", "task 1 txt.gz line-", `task 0 jsonl "line`}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
 // What version 1 has staged is published, and a later version is refused.
 func storedStaging(t *testing.T, p *place) {
-	const head = `{"version":1,"epoch":3,"writer":"0000000003-00000000000000aa","number":7,"parts":[{"name":"part-0-00000007-00000000000000bb",
+	const head = `{"version":1,"epoch":3,"writer":"0000000003-00000000000000aa","number":7,"parts":[{"name":"part-0000000007-0-00000000000000bb",
 		"since":"2027-01-01T00:00:00Z","size":4,"chunks":[{"writer":"0000000003-00000000000000aa","first":2,"last":2}]}]}`
 	p.Put(t, p.bucket, staging+"head-0", []byte(head))
 	p.Put(t, p.bucket, staging+"0/0000000003-00000000000000aa-0000000002", []byte("\x01\x24"+`{"extension":".csv","header":"aAo="}`+"\x04a=1/\x06\x04\x0cx\ny\n\x39\xdc\xf3\x8e"))
 	r := newFeed(t, p).start(1, format.Text())
 	r.await("the object", func() bool { return len(p.published()) > 0 })
-	if got := p.Get(t, p.bucket, "out/a=1/part-0-00000007-00000000000000bb.csv"); string(got) != "h\nx\ny\n" {
+	if got := p.Get(t, p.bucket, "out/a=1/part-0000000007-0-00000000000000bb.csv"); string(got) != "h\nx\ny\n" {
 		t.Errorf("got %q", got)
 	}
 	r.stop()

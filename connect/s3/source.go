@@ -85,7 +85,7 @@ func (s *Source[T]) AtOnce(n int) *Source[T] { s.set.atOnce = n; return s }
 // Every sets the time between two listings of Watch; 10 s by default. Each task lists the whole prefix.
 func (s *Source[T]) Every(d time.Duration) *Source[T] { s.set.every = d; return s }
 
-func (s *sourceOptions) open(bolt.Task) (connect.Input[source.InPlace, position], error) {
+func (s *sourceOptions) open(task bolt.Task) (connect.Input[source.InPlace, position], error) {
 	b, key, err := bucket.Open(bucket.Config(s.config), s.address)
 	if err != nil {
 		return nil, err
@@ -102,7 +102,7 @@ func (s *sourceOptions) open(bolt.Task) (connect.Input[source.InPlace, position]
 		return nil, fmt.Errorf("source %s: give a prefix without a star, and the pattern to Match", s.address)
 	}
 	_, err = s.records.Check()
-	return &input{sourceOptions: s, bucket: b, key: key, folder: folderOf(key)}, err
+	return &input{sourceOptions: s, bucket: b, key: key, folder: folderOf(key), job: cmp.Or(task.Job, task.Topology)}, err
 }
 
 // A listed is the evidence in a position. The name of a partition has the rest: the key, a space and the ETag.
@@ -122,6 +122,7 @@ type input struct {
 	*sourceOptions
 	bucket      *bucket.Bucket
 	key, folder string
+	job         string
 	lengths     sync.Map // by partition: the estimated length of a text that is not that of its object
 
 	// Only List uses these.
@@ -209,9 +210,13 @@ func (in *input) objects(ctx context.Context) iter.Seq2[bucket.Object, error] {
 // look returns the task's new objects in the order of reading, and notes which of its known ones are gone.
 func (in *input) look(ctx context.Context, known connect.Known[position]) (found []bucket.Object, err error) {
 	began, there, some := time.Now(), map[string]bool{}, false
+	var sinks []string // the prefixes to which the job writes
 	for o, err := range in.objects(ctx) {
 		if err != nil {
 			return nil, err
+		}
+		if prefix, _, is := strings.Cut("/"+o.Key, "/"+stagingFolder+in.job+"/"); is && !slices.Contains(sinks, prefix+"/") {
+			sinks = append(sinks, prefix+"/")
 		}
 		if !in.wants(o) {
 			continue
@@ -224,6 +229,14 @@ func (in *input) look(ctx context.Context, known connect.Known[position]) (found
 		}
 		if len(found) > in.most && !in.watch {
 			return nil, bolt.Permanent(fmt.Errorf("%s has more than %d objects for one task: give the source more tasks, or read less with Match", in.address, in.most))
+		}
+	}
+	for _, prefix := range sinks {
+		if i := slices.IndexFunc(found, func(o bucket.Object) bool {
+			return strings.HasPrefix("/"+o.Key, prefix) && ofPart.MatchString(o.Key)
+		}); i >= 0 {
+			return nil, bolt.Permanent(fmt.Errorf("the input %s lies in the output of the topology's own sink, %s: leave it out with Exclude, or write to another prefix",
+				in.bucket.Address(found[i].Key), in.bucket.Address(prefix[1:])))
 		}
 	}
 	if !some && !in.watch {

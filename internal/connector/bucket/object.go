@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 )
@@ -65,11 +66,19 @@ func (b *Bucket) List(ctx context.Context, prefix string) iter.Seq2[Object, erro
 // Absent is the condition of Put that no object has the key.
 const Absent = "*"
 
+// Unsigned has Put leave the content out of the signature, as the SDK does over TLS. It spares both sides a SHA-256,
+// for content with a checksum of its own.
+func Unsigned(o *s3.Options) {
+	if strings.HasPrefix(aws.ToString(o.BaseEndpoint), "http://") {
+		o.APIOptions = append(o.APIOptions, v4.SwapComputePayloadSHA256ForUnsignedPayloadMiddleware)
+	}
+}
+
 // Put writes an object of up to 5 GiB, whole or not at all, and returns its ETag. The condition is
 // Absent, the ETag that it replaces, or "" for none.
 //
 // A request whose answer is lost is repeated. So the object that fails a condition may be this very one.
-func (b *Bucket) Put(ctx context.Context, key, condition string, content io.ReaderAt, size int64) (etag string, err error) {
+func (b *Bucket) Put(ctx context.Context, key, condition string, content io.ReaderAt, size int64, options ...func(*s3.Options)) (etag string, err error) {
 	in := s3.PutObjectInput{Bucket: &b.Name, Key: &key, ContentLength: &size}
 	if condition == Absent {
 		in.IfNoneMatch = &condition
@@ -78,7 +87,7 @@ func (b *Bucket) Put(ctx context.Context, key, condition string, content io.Read
 	}
 	err = b.Do(ctx, "write", key, func(c *s3.Client) error {
 		in.Body = io.NewSectionReader(content, 0, size)
-		out, err := c.PutObject(ctx, &in)
+		out, err := c.PutObject(ctx, &in, options...)
 		if err == nil {
 			if etag = aws.ToString(out.ETag); etag == "" {
 				err = errors.New("the answer has no ETag: is the endpoint that of S3?")

@@ -1,6 +1,7 @@
 package sink
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -33,6 +34,7 @@ type committer struct {
 	running  sync.WaitGroup
 	more     chan struct{} // has a token when records have come, or a snapshot waits
 	less     chan struct{} // has one when a commit has begun or ended
+	staged   chan struct{} // has one when there may be more to publish
 
 	publisher Publisher // the Conn, or nil
 	written   Position  // only commit uses it
@@ -58,12 +60,15 @@ type piece struct {
 
 func newCommitter(ctx context.Context, w *Writer, wake func()) *committer {
 	c := &committer{of: w, topology: w.task.Topology, wake: wake, written: Position{w.At.IDs.Clone(), maps.Clone(w.At.Sums)}, outside: w.At.IDs,
-		more: make(chan struct{}, 1), less: make(chan struct{}, 1)}
+		more: make(chan struct{}, 1), less: make(chan struct{}, 1), staged: make(chan struct{}, 1)}
 	if !w.muted {
 		c.publisher, _ = w.conn.(Publisher)
 	}
 	if c.ctx, c.stop = context.WithCancel(ctx); wake != nil {
 		c.running.Go(c.run)
+		if c.publisher != nil {
+			c.running.Go(c.runPublisher)
+		}
 	}
 	return c
 }
@@ -134,9 +139,6 @@ func (c *committer) run() {
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
 	for {
-		if c.publish() {
-			continue
-		}
 		c.mu.Lock()
 		failed, some, now := c.err != nil, len(c.pieces) > 0, c.full()
 		urgent := c.committed < c.urgent
@@ -145,15 +147,13 @@ func (c *committer) run() {
 		switch {
 		case failed:
 			return
+		case some && c.publisher != nil && c.publisher.Full():
 		case some && (now || pause <= 0):
 			last = time.Now()
 			c.commit()
 			continue
 		case some:
 			timer.Reset(pause)
-		}
-		if left, staged := c.untilDue(); staged && (!some || left < pause) {
-			timer.Reset(left)
 		}
 		select {
 		case <-c.more:
@@ -191,10 +191,11 @@ func (c *committer) commit() {
 	err := w.send(c.ctx, w.conn, position)
 	c.mu.Lock()
 	awaited := c.committed < c.urgent
-	if c.err = err; err == nil {
+	if c.err = cmp.Or(c.err, err); err == nil {
 		c.committed, c.outside = c.committed+uint64(n), c.written.IDs.Clone()
 	}
 	c.mu.Unlock()
+	routine.Wake(c.staged)
 	if routine.Wake(c.less); c.wake != nil && (awaited || err != nil) {
 		c.wake()
 	}

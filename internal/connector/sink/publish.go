@@ -1,6 +1,7 @@
 package sink
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -10,14 +11,16 @@ import (
 )
 
 // A Publisher is a Conn whose Commit only stages its records, so that many commits make one file.
-// The committer has them published between two commits: when they are due, also while no value
-// comes, and all of them at the end of the input and in a drain.
+// The committer has them published beside later commits: when they are due, also while no value
+// comes, and all of them at the end of the input and in a drain that a user has asked for.
 type Publisher interface {
 	// Due returns when Publish has something to do; the zero time if nothing is staged.
 	Due() time.Time
-	// Publish makes all visible that is committed, also by earlier incarnations. It may take any time.
-	// An error ends the incarnation. A Commit without records may be called beside it.
-	Publish(ctx context.Context) error
+	// Publish makes visible what is due, or all that is committed, also by earlier incarnations. It may
+	// take any time. An error ends the incarnation. The other methods and Commit are called beside it.
+	Publish(ctx context.Context, all bool) error
+	// Full reports that so much is due that commits should wait for a Publish.
+	Full() bool
 }
 
 // A flush is the wish that all records up to some count be published.
@@ -34,7 +37,7 @@ func (c *committer) flushAll() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.flush.records, c.flush.asked = c.added, c.flush.asked+1
-	routine.Wake(c.more)
+	routine.Wake(c.staged)
 }
 
 // flushed reports whether no flush is owed. The caller holds mu.
@@ -49,29 +52,51 @@ func (c *committer) untilDue() (time.Duration, bool) {
 	return time.Until(due), !due.IsZero()
 }
 
+func (c *committer) runPublisher() {
+	timer := time.NewTimer(time.Hour)
+	defer timer.Stop()
+	for {
+		for c.publish() {
+		}
+		if _, err := c.done(0); err != nil {
+			return
+		}
+		if left, staged := c.untilDue(); staged {
+			timer.Reset(left)
+		}
+		select {
+		case <-c.staged:
+		case <-timer.C:
+		case <-c.ctx.Done():
+			return
+		}
+	}
+}
+
 // publish publishes, if that is due or a flush waits for it, and reports whether it has tried.
 func (c *committer) publish() bool {
-	left, staged := c.untilDue()
 	c.mu.Lock()
 	asked, owed := c.flush.asked, !c.flushed() && c.committed >= c.flush.records
 	failed := c.err != nil
 	c.mu.Unlock()
+	left, staged := c.untilDue() // only now, so that it knows of the commits that a flush counts on
 	if failed || !owed && (!staged || left > 0) {
 		return false
 	}
 	var err error
 	if w := c.of; staged {
 		err = impatiently(c.ctx, w.Parked, func(ctx context.Context) error {
-			return guard.Call(w.lasting.Alias, func() error { return c.publisher.Publish(ctx) })
+			return guard.Call(w.lasting.Alias, func() error { return c.publisher.Publish(ctx, owed) })
 		})
 	}
 	c.mu.Lock()
 	if err != nil {
-		c.err = fmt.Errorf("publish: %w", err)
+		c.err = cmp.Or(c.err, fmt.Errorf("publish: %w", err))
 	} else if owed {
 		c.flush.given = asked
 	}
 	c.mu.Unlock()
+	routine.Wake(c.more)
 	if routine.Wake(c.less); c.wake != nil && (owed || err != nil) {
 		c.wake()
 	}
@@ -81,14 +106,19 @@ func (c *committer) publish() bool {
 // remind asks the task for the snapshot at which a drain publishes. A committer without a goroutine
 // also needs one when its records are due.
 func (w *Writer) remind() {
-	if w.commit.publisher == nil || w.move.Remind == nil || w.draining() {
+	if w.commit.publisher == nil || w.move.Remind == nil || w.settling() {
 		return
 	}
 	if w.commit.wake != nil {
-		w.move.Remind(24 * time.Hour)
+		w.move.Settle()
 	} else if left, staged := w.commit.untilDue(); staged {
 		w.move.Remind(left)
 	}
+}
+
+// settling reports a drain in which all is published. Without a goroutine that is any, since each takes the reminder.
+func (w *Writer) settling() bool {
+	return w.draining() && (w.commit.wake == nil || w.move.Settling())
 }
 
 func (r *Runtime) draining() bool { return r.move.Draining != nil && r.move.Draining() }

@@ -249,7 +249,7 @@ func (w *Writer) Checkpoint() ([]byte, error) {
 	if err := w.claim(context.Background()); err != nil {
 		return nil, err
 	}
-	if w.hand(); w.draining() {
+	if w.hand(); w.settling() {
 		w.commit.flushAll()
 	}
 	defer w.remind()
