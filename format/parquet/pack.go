@@ -1,7 +1,6 @@
 package parquet
 
 import (
-	"bytes"
 	"fmt"
 	"io"
 	"math"
@@ -36,6 +35,10 @@ type packer struct {
 	columns [][]parquet.Value           // by leaf; they refer to the batch
 	absent  int                         // how many of these are NULL or an empty list
 	out     *parquet.GenericWriter[any] // nil before the first batch, which decides its settings
+	to      struct{ io.Writer }         // where that writes
+	leaves  []*node
+	bounds  []bounds // by leaf, of the open row group
+	ended   [][]bounds
 }
 
 // Pack implements format.Packer. It uses nothing of its encoder. It returns an error of file or staged, wrapped or not; any
@@ -71,17 +74,18 @@ func (*encoder) Pack(file io.Writer, staged io.Reader) (err error) {
 			if _, err := column.WriteRowValues(p.columns[i]); err != nil {
 				return err
 			}
+			p.bounds[i].add(p.leaves[i], p.columns[i])
 			p.columns[i] = p.columns[i][:0]
 		}
 		if inGroup += len(buf) - len(rest); inGroup >= p.groupBytes {
-			if err := p.out.Flush(); err != nil {
+			if err := p.endGroup(); err != nil {
 				return err
 			}
 			inGroup = 0
 		}
 		buf = append(buf[:0], rest...)
 	}
-	return p.out.Close()
+	return p.close(file)
 }
 
 // split takes the header if it is due, adds a batch of rows to the columns, and returns the rest.
@@ -93,7 +97,8 @@ func (p *packer) split(text []byte, atEnd bool) (rest []byte, err error) {
 		} else if h.check() != nil {
 			return nil, errNoHeader
 		}
-		p.header, p.columns, text = h, make([][]parquet.Value, len(h.root.number(nil, "", 0, 0))), text[size:]
+		p.header, p.leaves, text = h, h.root.number(nil, "", 0, 0), text[size:]
+		p.columns, p.bounds = make([][]parquet.Value, len(p.leaves)), make([]bounds, len(p.leaves))
 	}
 	for p.absent = 0; p.absent < batchNulls; {
 		size, row, err := rowFile{}.Split(text, atEnd)
@@ -172,8 +177,16 @@ func (p *packer) begin(file io.Writer, whole bool, size int) {
 	if whole {
 		page = max(size/len(p.columns), 1<<10)
 	}
-	p.out = parquet.NewGenericWriter[any](file, parquet.NewSchema("schema", p.schemaOf(p.root)), parquet.Compression(codecs[p.compression]),
-		parquet.DataPageVersion(1), parquet.DataPageStatistics(false), parquet.PageBufferSize(page), parquet.DictionaryMaxBytes(dictionaryBytes))
+	schema := parquet.NewSchema("schema", p.schemaOf(p.root))
+	opts := []parquet.WriterOption{schema, parquet.Compression(codecs[p.compression]),
+		parquet.DataPageVersion(1), parquet.DataPageStatistics(false), parquet.PageBufferSize(page), parquet.DictionaryMaxBytes(dictionaryBytes)}
+	for i, path := range schema.Columns() {
+		if p.leaves[i].hasOwnBounds() {
+			opts = append(opts, parquet.SkipPageBounds(path...))
+		}
+	}
+	p.to.Writer = file
+	p.out = parquet.NewGenericWriter[any](&p.to, opts...)
 }
 
 func (p *packer) schemaOf(n *node) (s parquet.Node) {
@@ -229,41 +242,9 @@ func leafOf(n *node) parquet.Node {
 	case asTimestamp:
 		return parquet.Timestamp(map[int]parquet.TimeUnit{3: parquet.Millisecond, 6: parquet.Microsecond, 9: parquet.Nanosecond}[n.scale])
 	case asUUID:
-		t = parquet.UUID().Type()
-	}
-	if n.size == 16 {
-		t = sixteenBytes{t}
+		return parquet.UUID()
 	}
 	return parquet.Leaf(t)
-}
-
-// sixteenBytes finds the bounds of its pages itself. The library's code for AVX-512 compares the bytes of such values in a
-// wrong order, and a query skips rows that lie outside wrong bounds.
-type (
-	sixteenBytes       struct{ parquet.Type }
-	sixteenBytesBuffer struct{ parquet.ColumnBuffer }
-	sixteenBytesPage   struct{ parquet.Page }
-)
-
-func (t sixteenBytes) NewColumnBuffer(column, values int) parquet.ColumnBuffer {
-	return sixteenBytesBuffer{t.Type.NewColumnBuffer(column, values)}
-}
-
-func (b sixteenBytesBuffer) Page() parquet.Page { return sixteenBytesPage{b.ColumnBuffer.Page()} }
-
-func (p sixteenBytesPage) Bounds() (least, most parquet.Value, ok bool) {
-	values := p.Data()
-	data, size := values.FixedLenByteArray()
-	for b := range slices.Chunk(data, size) {
-		if !ok || bytes.Compare(b, least.ByteArray()) < 0 {
-			least = parquet.FixedLenByteArrayValue(b)
-		}
-		if !ok || bytes.Compare(b, most.ByteArray()) > 0 {
-			most = parquet.FixedLenByteArrayValue(b)
-		}
-		ok = true
-	}
-	return least, most, ok
 }
 
 // A group keeps the order of its fields, which the library's would sort by name.
