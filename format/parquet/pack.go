@@ -39,6 +39,7 @@ type packer struct {
 	leaves  []*node
 	bounds  []bounds // by leaf, of the open row group
 	ended   [][]bounds
+	indexed []int // the leaves with a dictionary
 }
 
 // Pack implements format.Packer. It uses nothing of its encoder. It returns an error of file or staged, wrapped or not; any
@@ -50,7 +51,7 @@ func (*encoder) Pack(file io.Writer, staged io.Reader) (err error) {
 		}
 	}()
 	var p packer
-	buf, inGroup := make([]byte, 0, batchBytes), 0
+	buf, inGroup, inPage := make([]byte, 0, batchBytes), 0, 0
 	for atEnd := false; !atEnd || len(buf) > 0; {
 		for buf = slices.Grow(buf, 1); len(buf) < cap(buf) && !atEnd; {
 			n, err := staged.Read(buf[len(buf):cap(buf)])
@@ -76,6 +77,15 @@ func (*encoder) Pack(file io.Writer, staged io.Reader) (err error) {
 			}
 			p.bounds[i].add(p.leaves[i], p.columns[i])
 			p.columns[i] = p.columns[i][:0]
+		}
+		// The library looks at the size of a dictionary only when a page ends, and a page of indexes takes long to fill.
+		if inPage += len(buf) - len(rest); inPage >= dictionaryBytes {
+			for _, i := range p.indexed {
+				if err := p.out.ColumnWriters()[i].Flush(); err != nil {
+					return err
+				}
+			}
+			inPage = 0
 		}
 		if inGroup += len(buf) - len(rest); inGroup >= p.groupBytes {
 			if err := p.endGroup(); err != nil {
@@ -202,7 +212,7 @@ func (p *packer) schemaOf(n *node) (s parquet.Node) {
 	case n.physical == physList:
 		s = parquet.List(p.schemaOf(n.fields[0]))
 	case n.physical == physBytes && repeats(p.columns[n.from]):
-		s = parquet.Encoded(leafOf(n), &parquet.RLEDictionary)
+		s, p.indexed = parquet.Encoded(leafOf(n), &parquet.RLEDictionary), append(p.indexed, n.from)
 	default:
 		s = parquet.Encoded(leafOf(n), &parquet.Plain)
 	}

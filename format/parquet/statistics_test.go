@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 	"strings"
 	"testing"
 
+	lib "github.com/parquet-go/parquet-go"
 	"github.com/parquet-go/parquet-go/encoding/thrift"
 	meta "github.com/parquet-go/parquet-go/format"
 
@@ -90,5 +92,22 @@ func TestLongValuesAreNoBounds(t *testing.T) {
 	must.Do(t, packer.Pack(&w, io.MultiReader(parts...)))
 	if w.written > 71<<20 || w.most > 32<<20 {
 		t.Errorf("70 MiB of values take %d MiB in the file, and %d MiB of memory", w.written>>20, w.most>>20)
+	}
+}
+
+// A column whose values stop repeating goes on without its dictionary.
+func TestDictionaryStaysSmall(t *testing.T) {
+	type row struct{ Text string }
+	rows := make([]row, 80_000)
+	for i := 70_000; i < len(rows); i++ {
+		rows[i].Text = fmt.Sprintf("%01000d", i)
+	}
+	file := pack(t, rows, parquet.Compression("none"))
+	column := must.Get(lib.OpenFile(bytes.NewReader(file), int64(len(file)))).Metadata().RowGroups[0].Columns[0].MetaData
+	if size := column.DataPageOffset - column.DictionaryPageOffset; column.DictionaryPageOffset == 0 || size > 3<<20 {
+		t.Errorf("the dictionary at %d has %d bytes", column.DictionaryPageOffset, size)
+	}
+	if got := must.Get(read[row](file)); !slices.Equal(got, rows) {
+		t.Error("the rows differ")
 	}
 }
