@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/msgid"
 )
 
@@ -471,5 +472,16 @@ func TestChangeOfOneTopology(t *testing.T) {
 	}
 	if all := r.Running(); len(all) != 1 || all[0].Instance != "a-bbbbbbbb" {
 		t.Errorf("%d topologies run", len(all))
+	}
+}
+
+// Only the drain of a restore point is routine.
+func TestRoutineDrain(t *testing.T) {
+	for kind, want := range map[cluster.HandoverKind]bool{cluster.ForPoint: true, cluster.ForSavepoint: false} {
+		w := desire(1, "a")
+		w.Record.Handover = &cluster.Handover{Kind: kind, Step: lifecycle.Draining, Attempt: 1}
+		if a := w.Assignment(nil); !a.Quiesce || a.Routine != want {
+			t.Errorf("%s: %+v", kind, a)
+		}
 	}
 }
