@@ -15,6 +15,9 @@
 //	rejected   a batch is halved; at a single value the lane ends, so that nothing overtakes it
 //	any other  the lane reports an outage, and repeats the request without end
 //
+// A lane in an outage ends too if an earlier value is rejected. While a round lasts, the task sends its
+// dead letters on. So no policy waits for the outage of a later value.
+//
 // The task remembers the outcome of each value until its turn comes. A rejected one then fails as
 // if Write had returned the error. Package sink makes the keys: see sink.Idempotent.
 package httpsink

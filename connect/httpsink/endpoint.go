@@ -41,9 +41,11 @@ type endpoint struct {
 	limit atomic.Int64 // bytes of a batch
 	wary  atomic.Bool
 
-	mu        sync.Mutex
-	notBefore time.Time // by Retry-After
-	failing   int       // lanes
+	mu         sync.Mutex
+	notBefore  time.Time // by Retry-After
+	pausedBy   error     // that answer
+	failing    int       // lanes
+	rejectedAt int       // the place of the round's first rejected value; beyond all if there is none
 }
 
 func newEndpoint(c *Config, u *url.URL, b *body, waits func(error)) *endpoint {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"math/rand/v2"
 	"net/http"
@@ -173,23 +174,42 @@ func TestKeysThroughRescalesInAnOutage(t *testing.T) {
 	}
 }
 
-// No snapshot covers the dead letter, so the sink must repeat it while the server is down.
+// No snapshot covers the dead letter, so the sink must repeat it while the server is down. With large
+// frames it has left in the middle of one, and with two inputs in the middle of a recorded turn.
 func TestSavepointInAnOutageAfterADeadLetter(t *testing.T) {
 	t.Parallel()
-	in, bad := events(60, 4), func(e event) bool { return e.N == 2 }
-	good, rejected := split(in, bad)
-	s := receive(t, func(w http.ResponseWriter, r *http.Request, batch []keyedEvent) int {
-		return cmp.Or(refusing(400, bad)(w, r, batch), refusing(503, func(e event) bool { return e.N >= 50 })(w, r, batch))
-	})
-	j := declare(t, in, s.sink(httpsink.Config{})).withDeadLetters().start(smallFrames, askback.WithSnapshotEvery(time.Hour))
-	j.outage()
-	file := save(j)
-	s.set(refusing(400, bad))
-	next := declare(t, in, s.sink(httpsink.Config{}).Key(keyOf))
-	next.step.Parallel(2)
-	next.withDeadLetters().start(askback.WithSavepoint(file)).finish()
-	if s.has(good); !slices.Equal(append(j.letters(), next.letters()...), rejected) {
-		t.Errorf("dead letters: %v, and then %v", j.dead, next.dead)
+	for _, x := range []struct{ frame, inputs int }{{16, 1}, {4096, 1}, {4096, 2}} {
+		t.Run(fmt.Sprint(x), func(t *testing.T) {
+			t.Parallel()
+			in, bad := events(60, 4), func(e event) bool { return e.N == 2 }
+			good, rejected := split(in, bad)
+			var met atomic.Bool
+			s := receive(t, func(_ http.ResponseWriter, _ *http.Request, batch []keyedEvent) int {
+				switch e := batch[0].event; {
+				case bad(e):
+					met.Store(true)
+					return http.StatusBadRequest
+				case met.Load() && e.N%2 == 0 && e.N >= 20:
+					return http.StatusServiceUnavailable
+				}
+				return 0
+			})
+			plan := func(to stream.Sink[event], tasks int) *job {
+				j := &job{Topology: stream.New("test"), t: t} // each key is of one source task
+				j.step = stream.To(stream.From(j.Topology, "in", stream.Slice(in...)).Parallel(x.inputs), "out", to).Parallel(tasks)
+				return j.withDeadLetters()
+			}
+			j := plan(s.sink(httpsink.Config{}), 1).start(askback.WithFrameSize(x.frame), askback.WithSnapshotEvery(time.Hour))
+			j.await("the dead letter", func() bool { return len(j.letters()) > 0 })
+			j.outage()
+			file := save(j)
+			s.set(refusing(400, bad))
+			next := plan(s.sink(httpsink.Config{}).Key(keyOf), 2).start(askback.WithSavepoint(file))
+			next.finish()
+			if s.has(good); !slices.Equal(append(j.letters(), next.letters()...), rejected) {
+				t.Errorf("dead letters: %v, and then %v", j.dead, next.dead)
+			}
+		})
 	}
 }
 
@@ -219,5 +239,64 @@ func TestGoingOnAfterARejection(t *testing.T) {
 			}
 			s.has(good)
 		})
+	}
+}
+
+// The later values are in the same frame and, with keys, in the same round.
+func TestDeadLetterDoesNotWaitForAnOutage(t *testing.T) {
+	t.Parallel()
+	in, bad := events(60, 60), func(e event) bool { return e.N == 2 }
+	good, rejected := split(in, bad)
+	for _, mode := range []string{"in order", "keys", "keys and Retry-After"} {
+		t.Run(mode, func(t *testing.T) {
+			t.Parallel()
+			s := receive(t, func(w http.ResponseWriter, r *http.Request, batch []keyedEvent) int {
+				if batch[0].N > 2 && mode == "keys and Retry-After" {
+					w.Header().Set("Retry-After", "2")
+				}
+				return cmp.Or(refusing(400, bad)(w, r, batch), refusing(503, func(e event) bool { return e.N > 2 })(w, r, batch))
+			})
+			sink := s.sink(httpsink.Config{})
+			if mode != "in order" {
+				sink.Key(keyOf)
+			}
+			j := declare(t, in, sink).withDeadLetters().start()
+			j.await("the dead letter", func() bool { return len(j.letters()) > 0 })
+			j.outage()
+			s.set(refusing(400, bad))
+			j.finish()
+			if s.has(good); !slices.Equal(j.letters(), rejected) {
+				t.Errorf("dead letters: %v", j.dead)
+			}
+		})
+	}
+}
+
+func TestOnlyAStartAfterACrashWarns(t *testing.T) {
+	t.Parallel()
+	s, source, dir := receive(t, nil), same{n: 40, until: new(atomic.Int64)}, askback.WithDir(t.TempDir())
+	for i, run := range []struct {
+		ends     string
+		warnings int32
+	}{{"drained", 0}, {"crashed", 0}, {"drained", 1}, {"complete", 0}, {"complete", 0}} {
+		var warnings atomic.Int32
+		drain, until := make(chan struct{}), min(40, 10*(i+1))
+		source.until.Store(int64(until))
+		j := source.declare(t, s.sink(httpsink.Config{}), 2).start(dir, askback.WithDrain(drain, patience), askback.OnEvent(func(e askback.Event) {
+			if strings.Contains(e.String(), "after a crash") {
+				warnings.Add(1)
+			}
+		}))
+		if run.ends != "complete" {
+			j.await("more events", func() bool { return len(s.events()) == until })
+			if run.ends == "crashed" {
+				j.stop()
+			} else {
+				close(drain)
+			}
+		}
+		if err := j.wait(); err != nil && run.ends != "crashed" || warnings.Load() != run.warnings {
+			t.Errorf("run %d has %d warnings, want %d: %v", i, warnings.Load(), run.warnings, err)
+		}
 	}
 }

@@ -46,6 +46,7 @@ type value struct {
 	key      [16]byte
 	record   []byte
 	lane     int
+	place    int  // in its round
 	early    bool // it is of the preview
 	answered bool
 	rejected error
@@ -74,13 +75,25 @@ func (o *output) Prepare(ctx bolt.Context) error {
 	}
 	o.seed, o.outcomes = maphash.MakeSeed(), map[msgid.ID]error{}
 	err = o.Begin(ctx, "http", !o.AtLeastOnce)
-	if o.First() && !o.AtLeastOnce && !o.Muted() { // a task is not told whether the job has stopped at its savepoint
-		gather.Warn(ctx, ctx.Task().Alias.Operator, "httpsink: the sink begins from a savepoint, and later values get new idempotency keys. "+
-			"That is right if the job has stopped there, as in an upgrade or a rescale. If the job has gone beyond it, "+
-			"or has begun from it before, the receiver gets the values since then twice: remove those there")
-	}
+	o.warn(ctx)
 	o.endpoint = newEndpoint(&o.Config, u, &o.body, o.Waits)
 	return err
+}
+
+// warn tells of each start that can lead to a second key for a value. Nobody knows how far earlier runs
+// have sent, so we cannot wait until that is certain, nor tell when the danger is over.
+func (o *output) warn(ctx bolt.Context) {
+	task, tells := o.Remote.(interface{ Finished() bool })
+	switch t := ctx.Task(); {
+	case o.AtLeastOnce || o.Muted():
+	case o.First():
+		gather.Warn(ctx, t.Alias.Operator, "httpsink: the sink begins from a savepoint, and later values get new idempotency keys. "+
+			"That is right if the job has stopped there, as in an upgrade or a rescale. If the job has gone beyond it, also in a run that "+
+			"crashed before the savepoint, or has begun from it before, the receiver gets the values since then twice: remove those there")
+	case t.Incarnation > 1 && !t.Drained && !o.OnProbation() && tells && !task.Finished():
+		gather.Warn(ctx, t.Alias.Operator, "httpsink: after a crash, values are repeated under their idempotency keys. If the program changes "+
+			"before it has caught up, even after a drain, the receiver can get them twice: let the same program catch up first, or remove those there")
+	}
 }
 
 // Identify implements stream.Identifier.
@@ -190,7 +203,7 @@ func (o *output) send(ctx context.Context) error {
 		}
 	}
 	o.began = time.Now()
-	err := o.endpoint.round(ctx, o.Task().Alias, o.values, o.wary(o.values[0].id))
+	err := o.endpoint.round(ctx, o.Task().Alias, o.values, o.wary(o.values[0].id), o.attend)
 	for i := range o.values {
 		if v := &o.values[i]; v.answered {
 			if o.outcomes[v.id] = v.rejected; v.rejected == nil {
@@ -205,6 +218,14 @@ func (o *output) send(ctx context.Context) error {
 func (o *output) hurried() bool {
 	task, is := o.Remote.(interface{ Hurried() bool })
 	return is && o.gathers && task.Hurried()
+}
+
+// attend keeps an outage from holding the dead letters of earlier values back.
+func (o *output) attend() error {
+	if task, is := o.Remote.(interface{ Attend() error }); is && o.gathers {
+		return task.Attend()
+	}
+	return nil
 }
 
 // Stored implements gather.Sink.

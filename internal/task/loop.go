@@ -39,6 +39,7 @@ type loop struct {
 	paused       bool            // a Deliver stands at a tuple that is to be tried again
 	suspended    bool            // the run waits for its targets; see portions.go
 	rest         func()          // may suspend it between two calls; may be nil
+	suspend      func()          // does so in any case; nil like rest
 	determinants determinants
 	outputs      *outputs
 	tracker      *tracking.Tracker // nil unless the strategy follows tuples

@@ -73,7 +73,7 @@ func (c *Core) portion() {
 // for a debugger has targets that halt.
 func (c *Core) startPortions() {
 	if c.cfg.Wait != nil && c.op.spout == nil && c.tracker == nil && !c.cfg.Replay {
-		c.outputs.filled, c.rest = c.filled, c.rested
+		c.outputs.filled, c.rest, c.suspend = c.filled, c.rested, c.portion
 	}
 }
 

@@ -25,6 +25,9 @@ type foreseer interface {
 func (r remote) Always()     { r.sink.gathers = true }
 func (r remote) Muted() bool { return r.cfg.ReadOnly }
 
+// Finished reports that the task has taken all its input, also in an earlier incarnation.
+func (r remote) Finished() bool { return r.machine.Status().Finished }
+
 func (r remote) Preview(more func() bool) {
 	m, is := r.machine.(foreseer)
 	if !is || r.blind() {
@@ -50,6 +53,16 @@ func (r remote) blind() bool {
 
 // Hurried reports, in Flush, that Preview may miss tuples that wait. A pause would then bring no more of them together.
 func (r remote) Hurried() bool { return r.blind() || r.machine.Status().Replaying }
+
+// Attend, called now and then in a long Flush, sends the dead letters of earlier tuples on. The sink
+// has emitted nothing, so no output leaves that a failure would take back. An error ends the Flush.
+func (r remote) Attend() error {
+	if s := r.machine.Status(); r.suspend != nil && r.err == nil && s.Patient && (len(r.outputs.open) > 0 || s.Retained > 0) {
+		r.seal(0)
+		r.suspend()
+	}
+	return r.err
+}
 
 // show executes the tuples of a frame from one on, and reports whether it has come to the end.
 // A tuple that fails or panics does so again in its turn, when the task can name it.
