@@ -135,7 +135,9 @@ func damaged(c *trial, how string, early bool) {
 		c.nextSnapshot(r)
 	}
 	c.end(r)
-	c.Damage[how]()
+	if c.Damage[how](); c.noPosition { // it cannot notice that the output has forgotten what it has seen
+		c.again = c.records.texts[:r.status().Emitted]
+	}
 	c.failing = true
 	r = c.start(settings{})
 	r.allow(all)

@@ -12,7 +12,7 @@ var historyCases = []testCase{{"log_went_back", logWentBack}, {"changed_program"
 // fork drains a first run in mid-stream, and returns a copy of its log.
 func (c *trial) fork() (dir string) {
 	c.connect()
-	c.need(!c.repeats && c.carried(c.t, c.Address), "the sink is AtLeastOnce, or not one of package connect: it keeps no checksums")
+	c.need((!c.repeats || c.noPosition) && c.carried(c.t, c.Address), "the sink is AtLeastOnce, or not one of package connect: it keeps no checksums")
 	r := c.start(settings{Moves: true})
 	c.grow(r)
 	close(r.drain)

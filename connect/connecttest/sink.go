@@ -25,6 +25,11 @@ type Sink[T any] struct {
 	Ordered bool
 	// AtLeastOnce declares that a record may be there twice after a failure.
 	AtLeastOnce bool
+	// NoPosition declares that the output cannot tell what it has, so that the sink can refuse no start.
+	// The cases that demand a refusal then demand that nothing is lost; see the package comment.
+	NoPosition bool
+	// Key returns the key of a record, if the sink is a stream.KeyedSink that keeps the order of each key. It may be nil.
+	Key func(record string) string
 	// Skip has the cases that are not to run, by name, each with the reason.
 	Skip map[string]string
 }
@@ -39,10 +44,17 @@ func (s Sink[T]) Test(t *testing.T) {
 }
 
 func (s Sink[T]) connector() *connector {
-	return &connector{
+	k := &connector{
 		outside: s.New, declare: s.declare, skip: s.Skip, sink: true, ordered: s.Ordered, repeats: s.AtLeastOnce, each: 1500,
 		cases: slices.Concat(killCases, outsideCases, []testCase{{"zombie", s.zombie}}, moveCases, historyCases, s.troubleCases()), carried: s.carried,
+		noPosition: s.NoPosition, key: s.Key,
 	}
+	for i, x := range k.cases {
+		if other := withoutPosition[x.name]; other != nil && s.NoPosition {
+			k.cases[i].run = other
+		}
+	}
+	return k
 }
 
 func (s Sink[T]) carried(t *testing.T, address string) bool {
@@ -76,7 +88,12 @@ func (s Sink[T]) declare(t *testing.T, top *stream.Topology, set settings, p *pr
 	if set.Trouble.Filtered {
 		values = stream.Filter(values, "good", s.good)
 	}
-	if step := stream.To(values.Rebalance(), set.sinkName(), sink).Parallel(set.Tasks); set.Policy {
+	if s.Key == nil {
+		values = values.Rebalance()
+	} else {
+		values = values.Isolate()
+	}
+	if step := stream.To(values, set.sinkName(), sink).Parallel(set.Tasks); set.Policy {
 		step.Drop()
 	}
 }

@@ -29,11 +29,12 @@ type connector struct {
 	outside func(*testing.T) Outside
 	declare func(*testing.T, *stream.Topology, settings, *probe)
 	carried func(t *testing.T, address string) bool // of a sink: whether its state can move
+	key     func(record string) string              // see Sink.Key
 	cases   []testCase
 	skip    map[string]string
 	each    int // records in a partition: several times what a source emits in one call
 
-	sink, live, ordered, repeats bool
+	sink, live, ordered, repeats, noPosition bool
 }
 
 type testCase struct {
@@ -91,10 +92,13 @@ type trial struct {
 	name, dir string
 	lengths   [Partitions]int // records appended
 	got       *received
-	work      work // of the runs that have ended
-	ordered   bool // the output must have the order of the input
-	failing   bool // the run is expected to fail
-	down      bool // the Outside is
+	work      work     // of the runs that have ended
+	ordered   bool     // the output must have the order of the input
+	failing   bool     // the run is expected to fail
+	down      bool     // the Outside is
+	mixed     bool     // the input had no single order, so no key has one
+	dropsBad  bool     // the sink is to give Sink.Bad up
+	again     []string // the records that may be in the output twice
 }
 
 func (k *connector) trial(t *testing.T, seed uint64) *trial {
@@ -163,6 +167,7 @@ func (c *trial) appended() (n int) {
 func (c *trial) complete(set settings) settings {
 	set.Tasks, set.Address = max(set.Tasks, 1), cmp.Or(set.Address, c.Address)
 	set.Name, set.Dir, set.Seed, set.Seen = c.name, c.dir, c.seed, c.got.which()
+	c.mixed = c.mixed || set.Reversed || set.Tasks > 1 && !set.Moves
 	if c.sink && !c.failing && !c.down { // after Damage there may be nothing to read from
 		for _, text := range c.Read() {
 			if n, known := c.records.number[text]; known {
@@ -187,7 +192,7 @@ func (c *trial) await(r run, what string, holds func(status) bool) status {
 		switch wrong := c.got.now().wrong; {
 		case wrong != "":
 			c.fail(wrong)
-		case s.GivenUp != "":
+		case s.GivenUp != "" && !c.dropsBad:
 			c.failf("the sink has given up a value that is not at fault: %s\nReturn a fault of the outside as a bolt.Outage.", s.GivenUp)
 		case s.Diverged && !c.failing && !c.sink:
 			c.failf("a restored source has emitted other values than before: from a position it must emit the same values in the same order\n%s", s.Err)
@@ -313,8 +318,12 @@ func (c *trial) finish(r run) {
 // check compares the output with the input.
 func (c *trial) check() {
 	if c.sink {
-		if wrong := c.records.compare(c.Read(), c.appended(), c.ordered, c.repeats); wrong != "" {
+		output := withoutRepeats(c.Read(), c.again)
+		if wrong := c.records.compare(output, c.appended(), c.ordered, c.repeats); wrong != "" {
 			c.fail(wrong)
+		}
+		if c.key != nil && !c.mixed {
+			c.inOrder(output, c.key, 1)
 		}
 	} else if got := c.got.now().n; got != c.appended() {
 		c.failf("the source has ended without an error after %d of %d records: it must read all partitions to their end, and fail if records are gone", got, c.appended())

@@ -91,6 +91,10 @@ func (s Sink[T]) badValue(c *trial) {
 	c.outrun(r)
 	c.fails(r, "")
 	set.Tasks, set.Trouble.Filtered = c.several(3), true
+	if s.NoPosition && !s.AtLeastOnce { // what may have been written keeps its key, so it passes no new step
+		c.fails(c.start(set), "could not process")
+		set.Policy, c.dropsBad = true, true
+	}
 	c.finish(c.start(set))
 }
 
@@ -115,6 +119,9 @@ func (c *trial) goDown() (r *local, savepoint string, up func()) {
 	target := r.status().Emitted + c.each/4
 	r.allow(target)
 	c.await(r, "more records to be emitted", func(s status) bool { return s.Emitted >= target || loud(s) })
+	if c.noPosition { // so that the savepoint has all that the run has emitted
+		r.allow(0)
+	}
 	return r, c.save(r), up
 }
 

@@ -18,7 +18,7 @@ import (
 // up for dead. The suite calls the writers itself, since in a run the log would fence the old one at
 // some moment, mostly before it does harm. A zombie's snapshots are never durable, so it commits none.
 func (s Sink[T]) zombie(c *trial) {
-	c.need(!s.AtLeastOnce, "the sink is AtLeastOnce")
+	c.need(!s.AtLeastOnce || s.NoPosition, "the sink is AtLeastOnce")
 	c.sub("paused", func(c *trial) { s.haunt(c, false) })
 	c.sub("late", func(c *trial) { s.haunt(c, true) })
 }
@@ -52,7 +52,7 @@ func (s Sink[T]) haunt(c *trial, late bool) {
 	old.close()
 	heir.must(end, true)
 	heir.close()
-	if wrong := c.records.compare(c.Read(), end, false, false); wrong != "" {
+	if wrong := c.records.compare(c.Read(), end, false, s.AtLeastOnce); wrong != "" {
 		c.failf("a writer has gone on after it was replaced, and now %s", wrong)
 	}
 }

@@ -1,7 +1,6 @@
 package httpsink_test
 
 import (
-	"maps"
 	"net/http"
 	"strings"
 	"testing"
@@ -16,15 +15,6 @@ import (
 func TestConformance(t *testing.T) {
 	suite.System(t)
 	t.Parallel()
-	const (
-		noPosition = "an endpoint keeps no position by which a start could be refused; see TestOtherStartsHaveOtherKeys"
-		twice      = "values that come under other ids are sent twice; see TestAnotherValueUnderTheSameID"
-	)
-	skip := map[string]string{
-		"second_start": noPosition, "old_savepoint": noPosition, "down_too_old": noPosition,
-		"log_went_back": twice, "changed_program": twice, "two_jobs": twice,
-		"bad_value": "tuples in doubt go straight to the sink, past a new filter; see TestGoingOnAfterARejection",
-	}
 	for name, c := range map[string]httpsink.Config{
 		"one":           {InFlight: 4},
 		"lines":         {Batch: httpsink.Lines, KeyField: "id", MaxValues: 100},
@@ -39,26 +29,23 @@ func TestConformance(t *testing.T) {
 					url, token, _ := strings.Cut(address, " ")
 					c.URL, c.Token = url, secret(token)
 					if c.InFlight > 1 {
-						return httpsink.Sink(c, format.JSON[event]()).Key(func(e event) string { return e.Text })
+						return httpsink.Sink(c, format.JSON[event]()).Key(func(e event) string { return lastDigit(e.Text) })
 					}
 					return httpsink.Sink(c, format.JSON[event]())
 				},
 				Value:   func(record string) event { return event{Text: record} },
 				Bad:     func() event { return event{} },
-				Ordered: c.InFlight == 0, AtLeastOnce: c.AtLeastOnce,
+				Ordered: c.InFlight == 0, AtLeastOnce: c.AtLeastOnce, NoPosition: true,
 			}
-			if !c.AtLeastOnce {
-				s.Skip = maps.Clone(skip)
-			}
-			if c.Batch == 0 { // each case takes 6,000 requests
-				for _, name := range []string{"plain", "task_kills", "no_snapshot", "resume", "failed_step"} {
-					s.Skip[name] = "it runs with batches"
-				}
+			if c.InFlight > 1 {
+				s.Key = lastDigit
 			}
 			s.Test(t)
 		})
 	}
 }
+
+func lastDigit(record string) string { return record[max(0, len(record)-1):] }
 
 func secret(text string) func() ([]byte, error) {
 	return func() ([]byte, error) { return []byte(text), nil }
@@ -88,5 +75,10 @@ func outside(t *testing.T) connecttest.Outside {
 		Up:       func() { s.set(up) },
 		Crash:    s.CloseClientConnections,
 		BadLogin: func() (string, string) { return s.URL + " not-the-token", "not-the-token" },
+		Damage: map[string]func(){"keys_forgotten": func() {
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			clear(s.seen)
+		}},
 	}
 }
