@@ -13,6 +13,7 @@ import (
 	"io"
 	"io/fs"
 	"net/http"
+	"regexp"
 	"strings"
 	"time"
 
@@ -24,11 +25,18 @@ import (
 	"github.com/askback/askback/internal/savepoint"
 )
 
+// oddPart matches what a store with a file system may clean out of a key. SeaweedFS writes a//b as
+// a/b and lists nothing below a//, so a job that has lost its log would find no backups.
+var oddPart = regexp.MustCompile(`//|/\.\.?(/|$)|\\`)
+
 // Open is a savepoint.Opener. The Place is that of the address's bucket.
 func Open(address string) (savepoint.Place, error) {
-	b, _, err := bucket.Open(bucket.Config{}, address)
+	b, key, err := bucket.Open(bucket.Config{}, address)
 	if err != nil {
 		return nil, err
+	}
+	if odd := oddPart.FindString("/" + key); odd != "" {
+		return nil, fmt.Errorf("the key has %#q, which some stores rewrite, and then do not list: name the folders plainly, as in s3://bucket/backups/shop", odd)
 	}
 	return &store{b}, nil
 }

@@ -58,6 +58,19 @@ func failing(status int, code string) s3test.Fault {
 	}
 }
 
+// A schedule refuses a folder whose backups a store might take, and not list.
+func TestOddFolders(t *testing.T) {
+	for key, odd := range map[string]bool{
+		"//a": true, "/a//b": true, "/a//": true, "//": true, "/./a": true, "/a/../b": true, "/a/.": true, `/a\b`: true,
+		"": false, "/": false, "/a/": false, "/a/b": false, "/.a/b../...": false,
+	} {
+		err := (&savepoint.Schedule{Dir: "s3://backups" + key}).MakeDir()
+		if (err != nil) != odd || odd && !strings.Contains(err.Error(), "some stores rewrite") {
+			t.Errorf("%q: %v", key, err)
+		}
+	}
+}
+
 func TestStore(t *testing.T) {
 	suite.System(t)
 	store := s3test.Start(t)
