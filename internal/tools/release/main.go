@@ -15,10 +15,12 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -36,9 +38,16 @@ func main() {
 	}
 }
 
+// pinned overrides the settings of the user's Go that would change a program. Go takes an empty
+// GOFLAGS for unset, and would then read that of "go env -w".
+var pinned = []string{"GOFLAGS=-trimpath", "GOWORK=off", "CGO_ENABLED=0", "GOAMD64=v1", "GOARM64=v8.0", "GOEXPERIMENT=", "GOFIPS140=off"}
+
 func release(out string, targets []string) error {
-	if changed, err := output("git", "status", "--porcelain"); err != nil || changed != "" {
-		return errors.Join(err, fmt.Errorf("there are changes that are not committed:\n%s", changed))
+	if _, err := os.Lstat(out); err == nil {
+		return fmt.Errorf("%s exists; --out names a new directory", out)
+	}
+	if err := checkClean(); err != nil {
+		return err
 	}
 	seconds, err := output("git", "log", "-1", "--format=%ct")
 	if err != nil {
@@ -51,9 +60,6 @@ func release(out string, targets []string) error {
 	version, err := output("git", "describe", "--tags", "--always")
 	if err != nil {
 		return err
-	}
-	if err := os.Mkdir(out, 0o755); err != nil {
-		return fmt.Errorf("%w; --out names a new directory", err)
 	}
 	work, err := os.MkdirTemp("", "release-")
 	if err != nil {
@@ -68,6 +74,11 @@ func release(out string, targets []string) error {
 	if err != nil {
 		return err
 	}
+	// Files in out would count as changes of the checkout, and the next target's version as dirty.
+	made := filepath.Join(work, "made")
+	if err := os.Mkdir(made, 0o755); err != nil {
+		return err
+	}
 	var sums strings.Builder
 	for _, target := range targets {
 		name := "askback-" + version + "-" + strings.ReplaceAll(target, "/", "-")
@@ -76,7 +87,7 @@ func release(out string, targets []string) error {
 		if !ok {
 			return fmt.Errorf("target %q: want one such as %s/%s", target, runtime.GOOS, runtime.GOARCH)
 		}
-		if err := build("./cmd/...", bin, overlay, "GOOS="+system, "GOARCH="+processor, "CGO_ENABLED=0"); err != nil {
+		if err := build("./cmd/...", bin, overlay, append([]string{"GOOS=" + system, "GOARCH=" + processor}, pinned...)...); err != nil {
 			return err
 		}
 		program := filepath.Join(bin, "askback")
@@ -94,14 +105,33 @@ func release(out string, targets []string) error {
 			return err
 		}
 		for file, data := range map[string][]byte{name + ".tar.gz": packed, name + ".cdx.json": list} {
-			if err := os.WriteFile(filepath.Join(out, file), data, 0o644); err != nil {
+			if err := os.WriteFile(filepath.Join(made, file), data, 0o644); err != nil {
 				return err
 			}
 		}
 		fmt.Fprintf(&sums, "%x  %s.tar.gz\n%x  %[2]s.cdx.json\n", sha256.Sum256(packed), name, sha256.Sum256(list))
 	}
 	fmt.Print(sums.String())
-	return os.WriteFile(filepath.Join(out, "SHA256SUMS"), []byte(sums.String()), 0o644)
+	if err := os.WriteFile(filepath.Join(made, "SHA256SUMS"), []byte(sums.String()), 0o644); err != nil {
+		return err
+	}
+	return os.CopyFS(out, os.DirFS(made))
+}
+
+// checkClean returns an error if an archive would contain anything but the commit, or lack its version.
+func checkClean() error {
+	if info, err := os.Stat(".git"); err != nil || !info.IsDir() {
+		return errors.New("run this in the root of a clone: in a linked worktree or a submodule, Go does not give the programs their version")
+	}
+	for _, args := range [][]string{nil, append([]string{"--ignored", "--"}, slices.Collect(maps.Values(fromCheckout()))...)} {
+		changed, err := output("git", append([]string{"status", "--porcelain", "--untracked-files=normal"}, args...)...)
+		if err != nil {
+			return err
+		} else if changed != "" {
+			return fmt.Errorf("commit or remove these files:\n%s", changed)
+		}
+	}
+	return nil
 }
 
 // fromCheckout returns the files and directories of the checkout that each archive contains, by
@@ -140,7 +170,9 @@ func build(programs, dir, overlay string, env ...string) error {
 
 // output returns what a command prints, without the last line break.
 func output(name string, args ...string) (string, error) {
-	text, err := exec.Command(name, args...).Output()
+	cmd := exec.Command(name, args...)
+	cmd.Env = append(os.Environ(), pinned...)
+	text, err := cmd.Output()
 	if err != nil {
 		if failed := (*exec.ExitError)(nil); errors.As(err, &failed) {
 			err = fmt.Errorf("%w: %s", err, failed.Stderr)
