@@ -65,11 +65,30 @@ type module struct {
 	Main               bool
 }
 
-// linked returns the modules whose packages our packages import, themselves or by others; those of tests and tools are left out.
+// targets are the systems that docs/install.md names. Each links some modules that the others do not.
+var targets = []string{"linux/amd64", "linux/arm64", "darwin/arm64", "windows/amd64"}
+
+// linked returns the modules whose packages our packages import on any target, themselves or by others; those of tests and
+// tools are left out.
 func linked(packages string) (modules []module, err error) {
+	for _, target := range targets {
+		more, err := linkedOn(target, packages)
+		if err != nil {
+			return nil, err
+		}
+		modules = append(modules, more...)
+	}
+	slices.SortFunc(modules, func(a, b module) int { return strings.Compare(a.Path, b.Path) })
+	return slices.Compact(modules), nil
+}
+
+// linkedOn returns the module of each such package on one target.
+func linkedOn(target, packages string) (modules []module, err error) {
 	var complaints bytes.Buffer
-	cmd := exec.Command("go", "list", "-tags=", "-deps", "-json=Module", packages) // as users build, whatever GOFLAGS says
-	cmd.Stderr = &complaints
+	system, processor, _ := strings.Cut(target, "/")
+	lenient := fmt.Sprint("-e=", system != "linux")                                         // some packages for tests exist only on Linux
+	cmd := exec.Command("go", "list", lenient, "-tags=", "-deps", "-json=Module", packages) // as users build, whatever GOFLAGS says
+	cmd.Env, cmd.Stderr = append(os.Environ(), "GOOS="+system, "GOARCH="+processor, "CGO_ENABLED=1"), &complaints
 	out, err := cmd.Output()
 	if err != nil {
 		return nil, fmt.Errorf("go list: %w: %s", err, complaints.Bytes())
@@ -81,11 +100,10 @@ func linked(packages string) (modules []module, err error) {
 		} else if err != nil {
 			return nil, fmt.Errorf("go list: %w", err)
 		}
-		if m := p.Module; m != nil && !m.Main && !slices.Contains(modules, *m) {
+		if m := p.Module; m != nil && !m.Main {
 			modules = append(modules, *m)
 		}
 	}
-	slices.SortFunc(modules, func(a, b module) int { return strings.Compare(a.Path, b.Path) })
 	return modules, nil
 }
 

@@ -2,11 +2,13 @@ package main
 
 import (
 	"os"
+	"path"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/suite"
 )
 
 // A module passes with an allowed licence only, and the notice has its text.
@@ -30,6 +32,18 @@ func TestNotice(t *testing.T) {
 		if _, err := notice(modules); err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "example.com/m") {
 			t.Errorf("error %v, want %q", err, want)
 		}
+	}
+}
+
+// cobra imports mousetrap only on Windows, and pflag everywhere.
+func TestLinkedOnAnyTarget(t *testing.T) {
+	suite.System(t)
+	var got []string
+	for _, m := range must.Get(linked("github.com/spf13/cobra")) {
+		got = append(got, path.Base(m.Path))
+	}
+	if strings.Join(got, " ") != "mousetrap cobra pflag" {
+		t.Error(got)
 	}
 }
 
