@@ -96,6 +96,11 @@ func (*module) Toolchain() string {
 // errNotEmpty: there is something where the module is to be.
 var errNotEmpty = errors.New("is not empty: choose another directory, nothing was written")
 
+// reserved matches the names that no module can have: Go's own words, its standard packages, and Windows' devices.
+var reserved = regexp.MustCompile(`^(-.*|C|all|cmd|go|std|tool|toolchain|work|(?i:aux|con|nul|prn|com[1-9]|lpt[1-9])|` +
+	`bufio|builtin|bytes|cmp|context|crypto|embed|encoding|errors|expvar|flag|fmt|hash|html|image|io|iter|log|maps|math|mime|net|os|path|` +
+	`plugin|reflect|regexp|runtime|slices|sort|strconv|strings|structs|sync|syscall|testing|time|unicode|unique|unsafe|weak)$`)
+
 func newModule(ctx context.Context, dir, checkout string, from origin) (*module, error) {
 	m := &module{dir: dir, Name: filepath.Base(filepath.Clean(dir))}
 	if m.Name == "." || m.Name == ".." {
@@ -107,6 +112,9 @@ func newModule(ctx context.Context, dir, checkout string, from origin) (*module,
 	}
 	if err := cluster.CheckName("topology", m.Name, cluster.MaxName); err != nil {
 		return nil, usage(fmt.Errorf("the directory's name is the topology's: %w", err))
+	}
+	if reserved.MatchString(m.Name) {
+		return nil, usage(fmt.Errorf("the directory's name is the module's, and Go cannot build a module named %q: take another, such as my-%[1]s", m.Name))
 	}
 	if there, err := os.ReadDir(dir); err == nil && len(there) > 0 {
 		return nil, usage(fmt.Errorf("%s %w", dir, errNotEmpty))

@@ -148,6 +148,16 @@ func read(t *testing.T, path string) string {
 	return string(text)
 }
 
+// A module with the name of a standard package makes each import of that ambiguous.
+func TestNewKnowsStandardPackages(t *testing.T) {
+	suite.System(t)
+	for name := range strings.FieldsSeq(string(must.Get(exec.CommandContext(t.Context(), "go", "list", "std").Output()))) {
+		if !strings.Contains(name, "/") && !reserved.MatchString(name) {
+			t.Errorf("a module may be named %s", name)
+		}
+	}
+}
+
 // Existing files are left alone, and a name that no topology can have is rejected.
 func TestNewRefuses(t *testing.T) {
 	full := t.TempDir()
@@ -157,6 +167,8 @@ func TestNewRefuses(t *testing.T) {
 	for _, c := range []struct{ dir, want string }{
 		{full, "is not empty"},
 		{filepath.Join(full, "mine"), "mine"},
+		{filepath.Join(full, "sync"), "such as my-sync"},
+		{filepath.Join(full, "work"), "such as my-work"},
 		{filepath.Join(full, "a.b"), "A-Z a-z 0-9"},
 		{filepath.Join(full, strings.Repeat("x", 5<<10)), "A-Z a-z 0-9"},
 	} {
