@@ -48,6 +48,7 @@ func refusesValues(t *testing.T, ns *kubetest.Namespace) {
 		"args={--dir=/tmp/store}":            "args has --dir",
 		"args={-probes,:1}":                  "probes.port",
 		"backup.place=/data/backups":         "would be lost",
+		"backup.place=/backups":              "no writable volume",
 		"backup.ifLost=resume":               "set backup.place",
 		"backup.place=/b,backup.ifLost=yes":  "ifLost",
 		"ui.port=9090":                       "ui.port and probes.port are the same",
@@ -66,8 +67,9 @@ func replacesPod(t *testing.T, ns *kubetest.Namespace) {
 	field := func(object, path string) string {
 		return ns.Must(ns.Kubectl("get", object, "--ignore-not-found", "-ojsonpath={"+path+"}"))
 	}
-	if notes := ns.Must(ns.Helm("install", "plain", chart, least)); !strings.Contains(notes, "no backups") {
-		t.Errorf("no warning of a job without backups:\n%s", notes)
+	notes := ns.Must(ns.Helm("install", "plain", chart, least, "--set=args={--from=s3://old/shop}"))
+	if !strings.Contains(notes, "no backups") || !strings.Contains(notes, "with --from in args") {
+		t.Errorf("want warnings of a job without backups, and of --from:\n%s", notes)
 	}
 	must.Do(t, ns.Admit("statefulset/plain"))
 	await(t, "the pod is made", func() bool { return field("pod/plain-0", ".spec.containers[0].image") == "job:v1" })

@@ -30,6 +30,15 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- if regexMatch "^/(data|tmp)(/|$)" (clean .Values.backup.place) }}
 {{- fail (printf "backup.place %s would be lost with the job's volume or pod: take s3://bucket/prefix, or another volume in volumeMounts" .Values.backup.place) }}
 {{- end }}
+{{- if hasPrefix "/" .Values.backup.place }}
+{{- $mounted := false }}
+{{- range .Values.volumeMounts }}
+{{- $mounted = or $mounted (and (not .readOnly) (hasPrefix (printf "%s/" (clean .mountPath)) (printf "%s/" (clean $.Values.backup.place)))) }}
+{{- end }}
+{{- if not $mounted }}
+{{- fail (printf "backup.place %s is on no writable volume: add one to volumes and volumeMounts, or take s3://bucket/prefix" .Values.backup.place) }}
+{{- end }}
+{{- end }}
 {{- if not .Values.backup.place }}
 {{- if or .Values.backup.writeAgain (eq .Values.backup.ifLost "resume") }}
 {{- fail "backup.ifLost=resume and backup.writeAgain need backups: set backup.place" }}
