@@ -54,9 +54,14 @@ func (r remote) blind() bool {
 // Hurried reports, in Flush, that Preview may miss tuples that wait. A pause would then bring no more of them together.
 func (r remote) Hurried() bool { return r.blind() || r.machine.Status().Replaying }
 
-// Attend, called now and then in a long Flush, sends the dead letters of earlier tuples on. The sink
-// has emitted nothing, so no output leaves that a failure would take back. An error ends the Flush.
+// Attend, called now and then in a long Flush, sends the dead letters of earlier tuples on. It does not if a
+// step that is fused with the sink has emitted in this call, which a failure would take back. An error ends the Flush.
 func (r remote) Attend() error {
+	for i := range r.outputs.channels {
+		if r.outputs.channels[i].call == r.outputs.call {
+			return r.err
+		}
+	}
 	if s := r.machine.Status(); r.suspend != nil && r.err == nil && s.Patient && (len(r.outputs.open) > 0 || s.Retained > 0) {
 		r.seal(0)
 		r.suspend()
