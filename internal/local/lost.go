@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"time"
 
 	"github.com/askback/askback/internal/base/numeral"
 	"github.com/askback/askback/internal/savepoint"
@@ -79,12 +80,20 @@ func (r *run) withoutLog(ctx context.Context) error {
 	return r.beginEmpty(ctx)
 }
 
+// listWithin ends the wait for a store that hangs before Kubernetes would kill a pod that is to stop.
+const listWithin = 20 * time.Second
+
 // findBackups lists them. A place that cannot be listed may have some, so that is an error if they would count.
 func (r *run) findBackups(ctx context.Context) ([]savepoint.File, error) {
 	if r.opt.Schedule == nil {
 		return nil, nil
 	}
-	files, err := r.schedule().Files(ctx)
+	within, cancel := context.WithTimeout(ctx, listWithin)
+	defer cancel()
+	files, err := r.schedule().Files(within)
+	if err != nil && within.Err() != nil && ctx.Err() == nil {
+		err = fmt.Errorf("%s was not listed within %v: %v", r.opt.Schedule.Dir, listWithin, err)
+	}
 	switch word := r.opt.ifLost(); {
 	case err != nil && (word == LostResume || word == LostRefuse && r.file == nil):
 		return nil, fmt.Errorf("askback: topology %q has no log, and cannot tell whether it has backups: %w\n"+
