@@ -22,7 +22,7 @@ import (
 // Invariant: no length depends on a logical type, so a release that knows more of these finds the same positions.
 const (
 	mark    = "\xff\xff\xff\xff\xff\xff\xff\xff\xff\xffparquet" // no length, so no row begins like it
-	version = 1
+	version = stored.ParquetRows
 
 	maxDepth = 100 // of nodes. Each adds up to two levels, and a level is a byte
 )

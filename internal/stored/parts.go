@@ -49,6 +49,10 @@ const (
 	Lineage = 1
 	// ObjectSink is that of the objects in which the S3 sink stages its commits.
 	ObjectSink = 1
+	// Keyring is that of the snapshot of a sink that sends idempotency keys.
+	Keyring = 1
+	// ParquetRows is that of the rows that sinks stage for a Parquet file, and whose bytes sources count.
+	ParquetRows = 1
 
 	// Savepoint is that of the blocks of a savepoint, and of the tables of its steps.
 	Savepoint = 2

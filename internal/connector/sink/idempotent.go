@@ -41,8 +41,6 @@ type keyring struct {
 	Refusals int    `json:"refusals,omitempty"`
 }
 
-const keyringVersion = 1
-
 var errParked = bolt.Outage(errors.New("the sink has stood still for a savepoint"))
 
 // Begin is called in Prepare. A sink that is not keyed sends no keys, so its tuples need no origins.
@@ -105,7 +103,7 @@ func (s *Idempotent) Call(ctx context.Context, call func(context.Context) error)
 
 // Checkpoint implements Output.
 func (s *Idempotent) Checkpoint() ([]byte, error) {
-	return json.Marshal(keyring{keyringVersion, s.run, s.Refusals})
+	return json.Marshal(keyring{stored.Keyring, s.run, s.Refusals})
 }
 
 // Recover implements Output.
@@ -114,7 +112,7 @@ func (s *Idempotent) Recover(snapshot []byte) error {
 	switch err := json.Unmarshal(snapshot, &k); {
 	case err != nil || k.Run == 0:
 		return s.foreign()
-	case k.Version > keyringVersion:
+	case k.Version > stored.Keyring:
 		return bolt.Permanent(&stored.NewerError{What: "the snapshot of the sink"})
 	}
 	s.name(k.Run)
