@@ -290,7 +290,7 @@ func (o *output) Commit(ctx context.Context, position string) error {
 		chunk, size := o.encode(o.form)
 		o.last++
 		key := o.chunkKey(h.Writer, o.last)
-		if _, err := o.bucket.Put(ctx, key, "", bytes.NewReader(chunk), int64(len(chunk)), bucket.Unsigned); err != nil {
+		if _, err := o.bucket.Put(ctx, key, "", bytes.NewReader(chunk), int64(len(chunk)), bucket.ByMD5(chunk)); err != nil {
 			return outage(err)
 		}
 		if len(h.Parts) == 0 || h.Parts[len(h.Parts)-1].Open == "" {

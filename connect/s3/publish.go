@@ -44,7 +44,7 @@ func (o *output) Full() bool {
 
 // Publish implements sink.Publisher.
 func (o *output) Publish(ctx context.Context, all bool) error {
-	if !o.tidy && o.task.Alias.Index == 0 {
+	if !o.tidy && o.task.Alias.Index < max(1, o.task.Parallel) {
 		if err := o.publishRetired(ctx); err != nil {
 			return outage(err)
 		}
@@ -65,11 +65,12 @@ func (o *output) Publish(ctx context.Context, all bool) error {
 	return outage(err)
 }
 
-// publishRetired publishes for tasks that the sink no longer has. They have left parts only if their drain could not reach the store.
+// publishRetired publishes for tasks that the sink no longer has, whose cells this one takes over. They have left parts
+// unless a drain has reached the store.
 func (o *output) publishRetired(ctx context.Context) error {
 	others, err := o.others(ctx)
 	for _, other := range others {
-		if other.task.Alias.Index < o.task.Parallel {
+		if other.task.Alias.Index%max(1, o.task.Parallel) != o.task.Alias.Index {
 			continue
 		}
 		left, err := other.readHead(ctx)

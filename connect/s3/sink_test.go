@@ -277,6 +277,49 @@ func slowPublishing(t *testing.T, p *place) {
 	f.start(1, format.Text(), s3.RollEvery(time.Millisecond)).await("all lines in order", func() bool { return slices.Equal(p.lines(), f.want) })
 }
 
+// A chunk that is damaged on its way is not committed.
+func damagedUpload(t *testing.T, p *place) {
+	var damaged atomic.Bool
+	p.front.Set(func(w http.ResponseWriter, r *http.Request, store http.Handler) {
+		if r.Method == http.MethodPut && strings.Contains(r.URL.Path, staging+"0/") && !damaged.Swap(true) {
+			body := must.Get(io.ReadAll(r.Body))
+			body[len(body)/2] ^= 1
+			r.Body = io.NopCloser(bytes.NewReader(body))
+		}
+		store.ServeHTTP(w, r)
+	})
+	f := newFeed(t, p)
+	r := f.start(1, format.Text(), s3.RollEvery(time.Hour))
+	f.stage(r, 0)
+	r.stop()
+	f.start(1, format.Text(), s3.RollEvery(time.Millisecond)).await("all lines", f.complete)
+}
+
+// A start from a backup with fewer tasks publishes the open parts of the others, and no task begins again.
+func fewerTasks(t *testing.T, p *place) {
+	f, backups := newFeed(t, p), t.TempDir()
+	f.options = []askback.Option{askback.WithSavepointEvery(backups, 50*time.Millisecond, 0)}
+	r := f.start(5, format.Text(), s3.RollEvery(time.Hour))
+	for task := range 5 {
+		f.stage(r, task)
+	}
+	all := func() []string { return must.Get(filepath.Glob(filepath.Join(backups, "*.savepoint"))) }
+	before := len(all())
+	r.await("a later backup", func() bool { return len(all()) > before+1 })
+	r.stop()
+	var restarts atomic.Int32
+	f.dir, f.options = t.TempDir(), []askback.Option{askback.WithSavepoint(slices.Max(all())), askback.WithWriteAgain("out"), askback.OnEvent(func(e askback.Event) {
+		if strings.Contains(e.String(), "has changed since") {
+			restarts.Add(1)
+		}
+	})}
+	r = f.start(2, format.Text(), s3.RollEvery(time.Millisecond))
+	r.await("each line", func() bool { return slices.Equal(slices.Compact(slices.Sorted(slices.Values(f.lines()))), f.want) })
+	if r.drain(); restarts.Load() > 0 {
+		t.Errorf("%d tasks were fenced", restarts.Load())
+	}
+}
+
 // A new prefix is refused with a remedy that works.
 func newPrefix(t *testing.T, p *place) {
 	f := newFeed(t, p)
@@ -301,8 +344,9 @@ func ownOutput(t *testing.T, p *place) {
 		return start(t, top, askback.WithDir(dir))
 	}
 	run(s3.Watch(p.config(), format.Text(), p.at(""))).says("lies in the output of the topology's own sink, " + p.at("out/"))
-	p.Put(t, p.bucket, "second.txt", []byte("b\n"))
-	run(s3.Watch(p.config(), format.Text(), p.at("")).Exclude("out")).await("both lines", func() bool { return slices.Equal(p.lines(), []string{"a", "b"}) })
+	p.Put(t, p.bucket, "out/_raw=1/_askback/other/out/head-0", []byte("{}"))
+	p.Put(t, p.bucket, "out/_raw=1/part-0000000001-0-00000000000000aa.log", []byte("b\n"))
+	run(s3.Watch(p.config(), format.Text(), p.at("")).Exclude("part-*.txt")).await("both lines", func() bool { return slices.Equal(p.lines(), []string{"a", "b"}) })
 }
 
 // The SDK repeats a write whose answer is lost, and its condition then fails. That restarts no task.

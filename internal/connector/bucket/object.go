@@ -2,6 +2,8 @@ package bucket
 
 import (
 	"context"
+	"crypto/md5"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -14,6 +16,7 @@ import (
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
 )
 
 // An Object is a key with one content.
@@ -66,11 +69,15 @@ func (b *Bucket) List(ctx context.Context, prefix string) iter.Seq2[Object, erro
 // Absent is the condition of Put that no object has the key.
 const Absent = "*"
 
-// Unsigned has Put leave the content out of the signature, as the SDK does over TLS. It spares both sides a SHA-256,
-// for content with a checksum of its own.
-func Unsigned(o *s3.Options) {
-	if strings.HasPrefix(aws.ToString(o.BaseEndpoint), "http://") {
-		o.APIOptions = append(o.APIOptions, v4.SwapComputePayloadSHA256ForUnsignedPayloadMiddleware)
+// ByMD5 has a Put without TLS sign the MD5 of its content, which the store computes anyway, and not the slower SHA-256.
+// Over TLS the SDK signs neither.
+func ByMD5(content []byte) func(*s3.Options) {
+	return func(o *s3.Options) {
+		if strings.HasPrefix(aws.ToString(o.BaseEndpoint), "http://") {
+			sum := md5.Sum(content)
+			o.APIOptions = append(o.APIOptions, v4.SwapComputePayloadSHA256ForUnsignedPayloadMiddleware,
+				smithyhttp.SetHeaderValue("Content-MD5", base64.StdEncoding.EncodeToString(sum[:])))
+		}
 	}
 }
 

@@ -265,6 +265,9 @@ func (w *Writer) Seize(ctx context.Context) (map[int]string, error) {
 		}
 		marks[cell] = taken
 	}
+	if w.commit != nil {
+		w.commit.release()
+	}
 	return marks, w.closeRetired()
 }
 

@@ -48,6 +48,7 @@ type committer struct {
 	outside   msgid.Set // written, as of the last commit that has succeeded
 	urgent    uint64    // a snapshot waits for so many
 	flush     flush
+	held      bool // see Publisher
 	err       error
 }
 
@@ -63,6 +64,7 @@ func newCommitter(ctx context.Context, w *Writer, wake func()) *committer {
 		more: make(chan struct{}, 1), less: make(chan struct{}, 1), staged: make(chan struct{}, 1)}
 	if !w.muted {
 		c.publisher, _ = w.conn.(Publisher)
+		c.held = len(w.retired) > 0
 	}
 	if c.ctx, c.stop = context.WithCancel(ctx); wake != nil {
 		c.running.Go(c.run)

@@ -13,6 +13,8 @@ import (
 // A Publisher is a Conn whose Commit only stages its records, so that many commits make one file.
 // The committer has them published beside later commits: when they are due, also while no value
 // comes, and all of them at the end of the input and in a drain that a user has asked for.
+//
+// Publish may claim the task's retired cells. That would fence their takeover, so it is held until then.
 type Publisher interface {
 	// Due returns when Publish has something to do; the zero time if nothing is staged.
 	Due() time.Time
@@ -56,13 +58,19 @@ func (c *committer) runPublisher() {
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
 	for {
-		for c.publish() {
-		}
-		if _, err := c.done(0); err != nil {
+		c.mu.Lock()
+		failed, held := c.err != nil, c.held && c.flushed()
+		c.mu.Unlock()
+		switch {
+		case failed:
 			return
-		}
-		if left, staged := c.untilDue(); staged {
-			timer.Reset(left)
+		case held:
+		case c.publish():
+			continue
+		default:
+			if left, staged := c.untilDue(); staged {
+				timer.Reset(left)
+			}
 		}
 		select {
 		case <-c.staged:
@@ -71,6 +79,14 @@ func (c *committer) runPublisher() {
 			return
 		}
 	}
+}
+
+// release follows the takeover.
+func (c *committer) release() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.held = false
+	routine.Wake(c.staged)
 }
 
 // publish publishes, if that is due or a flush waits for it, and reports whether it has tried.
