@@ -18,6 +18,8 @@ import (
 	"testing"
 	"time"
 
+	awss3 "github.com/aws/aws-sdk-go-v2/service/s3"
+
 	"github.com/askback/askback"
 	"github.com/askback/askback/connect/files"
 	"github.com/askback/askback/connect/s3"
@@ -136,6 +138,19 @@ func (f *feed) stage(r *run, task int) {
 	})
 }
 
+// lastIsStaged reports whether a chunk of task 0 has the last line. A chunk that no head lists may be swept at any time.
+func (f *feed) lastIsStaged() bool {
+	return slices.ContainsFunc(f.Keys(f.t, f.bucket, staging+"0/"), func(key string) bool {
+		out, err := f.Client.GetObject(f.t.Context(), &awss3.GetObjectInput{Bucket: &f.bucket, Key: &key})
+		if err != nil {
+			return false
+		}
+		defer out.Body.Close()
+		chunk, err := io.ReadAll(out.Body)
+		return err == nil && bytes.Contains(s3.Staged(chunk), []byte(f.want[len(f.want)-1]))
+	})
+}
+
 func (f *feed) complete() bool { return slices.Equal(slices.Sorted(slices.Values(f.lines())), f.want) }
 
 func (f *feed) check() {
@@ -187,12 +202,7 @@ func drainPublishes(t *testing.T, p *place) {
 		r := f.start(1, format.Text(), s3.RollEvery(time.Hour))
 		f.stage(r, 0)
 		f.add(10)
-		r.await("all lines to be staged", func() bool {
-			chunks := p.Keys(t, p.bucket, staging+"0/")
-			return slices.ContainsFunc(chunks, func(key string) bool {
-				return bytes.Contains(s3.Staged(p.Get(t, p.bucket, key)), []byte(f.want[len(f.want)-1]))
-			})
-		})
+		r.await("all lines to be staged", f.lastIsStaged)
 		r.stop()
 	}
 	r := f.start(1, format.Text(), s3.RollEvery(time.Hour))
@@ -451,12 +461,9 @@ func stagingPutBack(t *testing.T, p *place) {
 		p.Put(t, p.bucket, key, content)
 	}
 	f.add(1)
-	last := []byte(f.want[len(f.want)-1])
 	r = f.start(1, format.Text(), s3.AtLeastOnce(), s3.RollEvery(time.Hour))
-	r.await("the last line to be staged", func() bool {
-		return slices.ContainsFunc(p.Keys(t, p.bucket, staging+"0/"), func(key string) bool { return bytes.Contains(s3.Staged(p.Get(t, p.bucket, key)), last) })
-	})
-	if r.drain(); !slices.Contains(f.lines(), string(last)) {
+	r.await("the last line to be staged", f.lastIsStaged)
+	if r.drain(); !slices.Contains(f.lines(), f.want[len(f.want)-1]) {
 		t.Error("the last line is lost")
 	}
 }
