@@ -39,7 +39,7 @@ func TestConnectS3(test *testing.T) {
 	read := make(chan struct{})
 	stream.ForEach(orders, "read", func(context.Context, Order) error { close(read); return nil })
 	must.Get(askback.Run(test.Context(), t, askback.WithDir(test.TempDir()), askback.WithDrain(read, 0)))
-	if keys := store.Keys(test, "lake", "orders/dt="); len(keys) != 1 || !strings.HasPrefix(keys[0], "orders/dt=2026-03-14/hour=09/part-0-00000001-") {
+	if keys := store.Keys(test, "lake", "orders/dt="); len(keys) != 1 || !strings.HasPrefix(keys[0], "orders/dt=2026-03-14/hour=09/part-0000000001-0-") {
 		test.Errorf("got %v", keys)
 	}
 }
