@@ -2,8 +2,11 @@ package client
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
+	"io"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -80,6 +83,36 @@ func TestUnknownOutcome(t *testing.T) {
 					t.Errorf("list, which changes nothing: %v", err)
 				}
 			})
+		})
+	}
+}
+
+// A savepoint that is interrupted on its way to nimbus is ended after it has begun. If nimbus is silent, it may yet begin.
+func TestInterruptedSavepoint(t *testing.T) {
+	for _, answers := range []bool{true, false} {
+		natstest.Bubble(t, func(t *testing.T) {
+			s := standin.StartInProcess(t)
+			ctx, interrupt := context.WithCancel(t.Context())
+			defer interrupt()
+			var begun, ended atomic.Bool
+			s.Handle("askback.api.operate."+cluster.VerbSavepoint, func(m *nats.Msg) {
+				var q cluster.SavepointRequest
+				if interrupt(); answers && json.Unmarshal(m.Data, &q) == nil {
+					time.Sleep(time.Second) // of the bubble's clock
+					r := standin.Description().Record
+					r.Handover = &cluster.Handover{Kind: cluster.ForSavepoint, Nonce: q.Nonce}
+					begun.Store(true)
+					_ = m.RespondMsg(standin.Reply(m, r))
+				}
+			})
+			s.Handle("askback.api.operate."+cluster.VerbEndSavepoint, func(m *nats.Msg) {
+				ended.Store(begun.Load())
+				_ = m.RespondMsg(standin.Reply(m, standin.Description().Record))
+			})
+			_, _, err := dial(t, s, nil).Savepoint(ctx, Saving{Name: "words", File: "words.savepoint", To: io.Discard, Stop: true})
+			if !errors.Is(err, context.Canceled) || ended.Load() != answers || errors.As(err, new(*UnknownError)) == answers {
+				t.Errorf("nimbus answers: %v; ended after the beginning: %v; %v", answers, ended.Load(), err)
+			}
 		})
 	}
 }

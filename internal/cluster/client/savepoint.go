@@ -39,14 +39,15 @@ func (c *Client) Savepoint(ctx context.Context, s Saving) (m *savepoint.Manifest
 		}
 	}
 	q := cluster.SavepointRequest{Name: s.Name, Stop: s.Stop, Dest: string(s.File), Nonce: rand.Text(), Confirms: true, Every: s.Every}
-	r, err := c.change(ctx, cluster.VerbSavepoint, s.Name, q)
-	if err == nil {
+	r, err := c.beginSavepoint(ctx, &q)
+	begun := err == nil
+	if begun {
 		stop := routine.Start(ctx, func(ctx context.Context) { c.watchExport(ctx, &s) })
 		done, err = c.handed(ctx, r, q.Nonce, s.Doing)
 		stop()
 	}
 	if errors.As(err, new(*UnknownError)) && ctx.Err() != nil {
-		if r := c.endSavepoint(ctx, &q, err); r != nil && !r.Stopped {
+		if r := c.endSavepoint(ctx, &q, err); r != nil && !r.Stopped && (begun || r.Handed(q.Nonce) != nil) {
 			err = context.Cause(ctx) // the outcome is known now
 		}
 	}
@@ -64,6 +65,20 @@ func (c *Client) Savepoint(ctx context.Context, s Saving) (m *savepoint.Manifest
 		c.endSavepoint(ctx, &q, err)
 	}
 	return m, done, err
+}
+
+// beginSavepoint waits a while for its answer even after an interruption, or the request that ends the savepoint could overtake it.
+func (c *Client) beginSavepoint(ctx context.Context, q *cluster.SavepointRequest) (*cluster.Record, error) {
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	asking, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
+	defer cancel(nil)
+	defer context.AfterFunc(ctx, func() {
+		_ = retry.Sleep(asking, dropTimeout) // it ends with the request
+		cancel(context.Cause(ctx))
+	})()
+	return c.change(asking, cluster.VerbSavepoint, q.Name, *q)
 }
 
 // watchExport calls s.Stored each second while the tasks write.
