@@ -5,13 +5,32 @@
 // (IJNDC 2013), made safe for several inputs merged in any order, several tasks failing at once, paused tasks that resume,
 // messages lost without a crash, and sinks. Each tuple takes effect once.
 //
-// The package exports nothing, and a program need not import it: it is the default strategy,
-// strategy.Backtrack, of every run. It is one state machine per task. The machine decides, and the
-// task acts. The machine and their contract are private, and may change in any release: the files
-// that this page names are those of package internal/recovery/backtrack.
+// A program need not import this package: it is the default strategy, strategy.Backtrack, of every run. It is one state
+// machine per task. The machine decides, and the task acts. The only export, New, is for the runtime.
 //
 // The machine has no goroutine, clock, disk, network or randomness, so the scripts in its testdata
 // show each failure step by step. Read those beside this page.
+//
+// # The files
+//
+//	machine.go       the machine: Step hands each event to its handler
+//	input.go         the target's end of a channel: frames, marks, ACKs
+//	output.go        the source's end: retention, release, flow control
+//	grant.go         the credit that a target grants
+//	ask.go           how a target asks for lost tuples, and how its source answers the ASK
+//	determinants.go  the log of what a replay could not repeat
+//	reads.go         the determinants of a spout with partitions
+//	logahead.go      the output of a spout that cannot read its input again
+//	snapshot.go      when snapshots are taken, and their encoding
+//	urge.go          how a source requests a snapshot
+//	pace.go          how the cost of appends and snapshots spaces them
+//	restore.go       the start from a snapshot and the determinants after it
+//	strays.go        tuples that were given up only in a replay
+//	clean.go         when a task is drained
+//	park.go          how a drain goes around a task in trouble
+//	trial.go         the start of a program that may have changed
+//	replay.go        a replay for a debugger
+//	standing.go      counts of the outputs that hold up the task
 //
 // # The nouns
 //

@@ -6,10 +6,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/askback/askback/backtrack"
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/checkpoint/memlog"
 	"github.com/askback/askback/internal/executor"
-	"github.com/askback/askback/internal/recovery/backtrack"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/internal/transport/natschan"

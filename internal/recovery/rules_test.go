@@ -27,7 +27,7 @@ func TestRulesHaveOneName(t *testing.T) {
 	if len(defined) < 30 {
 		t.Errorf("only %d rules are defined: %v", len(defined), defined)
 	}
-	for _, pattern := range []string{"*.go", "*/*.go", "../../backtrack/doc.go", "../checkpoint/*.go", "../task/*.go", "../sim/*.go"} {
+	for _, pattern := range []string{"*.go", "*/*.go", "../../backtrack/*.go", "../checkpoint/*.go", "../task/*.go", "../sim/*.go"} {
 		files, err := filepath.Glob(pattern)
 		if err != nil || len(files) == 0 {
 			t.Fatalf("%s: no files, %v", pattern, err)

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/askback/askback/backtrack"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/recovery"
-	"github.com/askback/askback/internal/recovery/backtrack"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"

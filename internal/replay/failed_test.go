@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/askback/askback/backtrack"
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/checkpoint/memlog"
 	"github.com/askback/askback/internal/executor"
 	"github.com/askback/askback/internal/recovery"
-	"github.com/askback/askback/internal/recovery/backtrack"
 	"github.com/askback/askback/internal/replay"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/internal/transport/localchan"

@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/askback/askback/backtrack"
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect"
-	"github.com/askback/askback/internal/recovery/backtrack"
 	"github.com/askback/askback/internal/replay"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/stream"

@@ -13,12 +13,12 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/askback/askback/backtrack"
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/memlog"
 	"github.com/askback/askback/internal/executor"
 	"github.com/askback/askback/internal/recovery"
-	"github.com/askback/askback/internal/recovery/backtrack"
 	"github.com/askback/askback/internal/replay"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/task"

@@ -3,9 +3,9 @@ package sim
 import (
 	"context"
 
+	"github.com/askback/askback/backtrack"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/recovery"
-	"github.com/askback/askback/internal/recovery/backtrack"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/topology"

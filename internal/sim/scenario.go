@@ -11,8 +11,8 @@ import (
 	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/ack"
-	"github.com/askback/askback/internal/recovery/backtrack"
 	"github.com/askback/askback/internal/recovery/barrier"
+	"github.com/askback/askback/internal/recovery/bugs"
 	"github.com/askback/askback/strategy"
 )
 
@@ -42,7 +42,7 @@ const (
 
 // Bugs lists all bugs that can be planted.
 var Bugs = slices.Concat([]Bug{PurgeTooEarly, EagerRemoval, NoTrial, LocalUnrecorded, Unlogged}, CoreBugs, TypedBugs, TimeBugs, TimerBugs, PartitionBugs, HandoverBugs, TroubleBugs,
-	[]Bug{lifecycle.OneLook, lifecycle.NoHold, lifecycle.OneProof}, StandbyBugs, backtrack.Bugs, ack.Bugs, AckerBugs, barrier.Bugs)
+	[]Bug{lifecycle.OneLook, lifecycle.NoHold, lifecycle.OneProof}, StandbyBugs, bugs.Backtrack, ack.Bugs, AckerBugs, barrier.Bugs)
 
 // Settings are chosen small, so that windows, bounds and cuts of frames matter.
 type Settings struct {

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/askback/askback/backtrack"
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/checkpoint"
-	"github.com/askback/askback/internal/recovery/backtrack"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/topology"
 )

@@ -5,12 +5,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/askback/askback/backtrack"
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/codec/wire"
 	"github.com/askback/askback/internal/recovery"
-	"github.com/askback/askback/internal/recovery/backtrack"
 	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"

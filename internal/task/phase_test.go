@@ -3,11 +3,11 @@ package task
 import (
 	"testing"
 
+	"github.com/askback/askback/backtrack"
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/recovery"
-	"github.com/askback/askback/internal/recovery/backtrack"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/spout"

@@ -23,6 +23,9 @@ func describe(public []*types.Package) string {
 	for _, p := range public {
 		d.part(p)
 		for _, name := range p.Scope().Names() {
+			if p.Path() == module+"/backtrack" && name == "New" {
+				continue // the runtime's constructor: recording it would freeze the internal contract of a machine
+			}
 			if o := p.Scope().Lookup(name); o.Exported() {
 				d.declare(o)
 			}

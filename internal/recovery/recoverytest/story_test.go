@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/askback/askback/backtrack"
 	"github.com/askback/askback/internal/recovery"
-	"github.com/askback/askback/internal/recovery/backtrack"
 	"github.com/askback/askback/internal/testkit/storytest"
 )
 

@@ -10,12 +10,12 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/askback/askback/backtrack"
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/ack"
 	"github.com/askback/askback/internal/recovery/acker"
 	"github.com/askback/askback/internal/recovery/acker/ledger"
-	"github.com/askback/askback/internal/recovery/backtrack"
 	"github.com/askback/askback/internal/recovery/barrier"
 	"github.com/askback/askback/internal/recovery/none"
 	"github.com/askback/askback/strategy"

@@ -65,7 +65,7 @@ var house = []string{
 	"internal/savepoint/natsstore",
 
 	// The recovery protocols.
-	"internal/recovery", "internal/recovery/backtrack", "backtrack", "internal/recovery/recoverytest",
+	"internal/recovery", "internal/recovery/bugs", "backtrack", "internal/recovery/recoverytest",
 	"internal/recovery/acker/tracking", "internal/recovery/acker", "internal/recovery/strategies",
 
 	// Tasks, and what runs them.
@@ -102,7 +102,7 @@ var house = []string{
 // machines decide and do not act: time reaches them as a tick, chance as a seed, and the rest as an event. Their
 // tests are free.
 var machines = []string{
-	"internal/recovery", "internal/recovery/backtrack", "internal/recovery/ack", "internal/recovery/acker",
+	"internal/recovery", "backtrack", "internal/recovery/ack", "internal/recovery/acker",
 	"internal/recovery/acker/tracking", "internal/recovery/barrier", "internal/recovery/none",
 	"internal/cluster/schedule", "internal/lifecycle",
 }

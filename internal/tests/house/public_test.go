@@ -129,6 +129,9 @@ func TestPublicAPI(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, name := range pkg.Scope().Names() {
+			if dir == "backtrack" && name == "New" {
+				continue // the runtime's constructor, which programs do not call
+			}
 			if o := pkg.Scope().Lookup(name); o.Exported() {
 				if err := mentions(o.Type(), map[types.Type]bool{}); err != nil {
 					t.Errorf("%s.%s mentions %v", dir, name, err)

@@ -7,6 +7,7 @@ import (
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/recovery/bugs"
 	"github.com/askback/askback/internal/stored"
 )
 
@@ -144,7 +145,7 @@ func (m *machine) freeze() {
 	if m.LogAhead {
 		m.freezeAhead()
 	}
-	if m.Bug == earlyAck {
+	if m.Bug == bugs.EarlyAck {
 		for i := range m.in {
 			m.in[i].Stable = m.in[i].Consumed
 		}
@@ -221,7 +222,7 @@ func (m *machine) Capture(dst []byte, full bool) []byte {
 	dst = binary.AppendUvarint(dst, s.capturedWave)
 	dst = binary.AppendUvarint(dst, s.capturedLast)
 	dst = recovery.AppendBool(dst, m.Snap.Closing())
-	if m.Bug == orderForgotten {
+	if m.Bug == bugs.OrderForgotten {
 		dst = append(dst, 0)
 	} else {
 		dst = m.determinants.appendCovered(dst, s.capturedLast)

@@ -3,9 +3,9 @@ package backtrack_test
 import (
 	"fmt"
 
+	"github.com/askback/askback/backtrack"
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/recovery"
-	"github.com/askback/askback/internal/recovery/backtrack"
 	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/msgid"
 )

@@ -1,6 +1,9 @@
 package backtrack
 
-import "fmt"
+import (
+	"fmt"
+	"github.com/askback/askback/internal/recovery/bugs"
+)
 
 // A standing is what of an output can hold up its task. A task may have thousands of outputs, and decides at each event, so it
 // counts how many have each standing, instead of looking at them all.
@@ -37,7 +40,7 @@ func (m *machine) standingOf(out *output) standing {
 	waits := out.targetInDebt || !m.trial.on() && len(out.wanted) > 0 && out.Released > out.Emitted
 	return standing{
 		owed:      out.Open && (max(out.Consumed, out.needs) > out.Emitted || waits && out.Consumed == out.Emitted || m.trial.on() && out.have != 0),
-		full:      m.Bug != noCredit && m.load(out) >= uint64(m.Window),
+		full:      m.Bug != bugs.NoCredit && m.load(out) >= uint64(m.Window),
 		unstable:  unstable,
 		unheard:   unstable && !out.Fresh,
 		uncovered: out.Stable < out.Captured && !m.absorbs(out),

@@ -3,6 +3,7 @@ package backtrack
 import (
 	"testing"
 
+	"github.com/askback/askback/internal/recovery/bugs"
 	"github.com/askback/askback/internal/recovery/recoverytest"
 )
 
@@ -11,7 +12,8 @@ var stories = recoverytest.Stories{Factory: New, Determinants: describeDetermina
 func TestStories(t *testing.T) { stories.Run(t) }
 
 func TestRules(t *testing.T) {
-	recoverytest.ShowRules(t, "../../../backtrack/doc.go", "../*.go", "../../checkpoint/*.go", "../../keyed/*.go")
+	recoverytest.ShowRules(t, "doc.go",
+		"../internal/recovery/*.go", "../internal/checkpoint/*.go", "../internal/keyed/*.go")
 }
 
-func TestBugs(t *testing.T) { recoverytest.ShowBugs(t, stories, Bugs) }
+func TestBugs(t *testing.T) { recoverytest.ShowBugs(t, stories, bugs.Backtrack) }

@@ -7,6 +7,7 @@ import (
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/recovery/bugs"
 	"github.com/askback/askback/msgid"
 )
 
@@ -38,10 +39,12 @@ type machine struct {
 
 // New makes the machine of a task that has the given history. It is a recovery.Factory, and its
 // machines are recovery.Recorders.
+//
+// Only the runtime calls New. The types of its parameters are internal, and may change in any release.
 func New(cfg recovery.Config, history recovery.History) (recovery.Machine, error) {
 	m := &machine{trial: trial{number: cfg.Trial}}
 	m.in, m.out = recovery.Init[input, output](&m.Core, cfg, history.Incarnation)
-	m.determinants.turns = m.Pessimism == recovery.Optimistic && (len(m.in) > 1 || m.Timers) && cfg.Bug != noDeterminants
+	m.determinants.turns = m.Pessimism == recovery.Optimistic && (len(m.in) > 1 || m.Timers) && cfg.Bug != bugs.NoDeterminants
 	if err := m.restore(history); err != nil {
 		return nil, fmt.Errorf("backtrack: restore %v: %w", cfg.Self, err)
 	}
@@ -176,7 +179,7 @@ func (m *machine) dueAt(at recovery.Tick) { m.due = recovery.Sooner(m.due, at) }
 // onSignal hands each signal to the side that it concerns: marks and refusals come from sources, the rest from targets.
 func (m *machine) onSignal(ev *recovery.Event) {
 	sig := &ev.Signal
-	if sig.For > m.Incarnation && m.Bug != noFence {
+	if sig.For > m.Incarnation && m.Bug != bugs.NoFence {
 		// The answer is for a successor: this task was believed dead. The log would report that at the next append; until
 		// then the task would mistake its successor's work for its own.
 		m.Fail(&checkpoint.FencedError{Alias: m.Self, Mine: m.Incarnation, By: sig.For})

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/recovery/bugs"
 )
 
 // A spout with partitions takes their records as they arrive, so its output does not follow from its
@@ -42,7 +43,7 @@ func (m *machine) onReadRepeated() {
 }
 
 func (m *machine) onReadMade(read string) {
-	if m.Pessimism == recovery.Optimistic && m.Bug != noReads {
+	if m.Pessimism == recovery.Optimistic && m.Bug != bugs.NoReads {
 		m.determinants.add(entry{kind: readKind, reason: read})
 	}
 }

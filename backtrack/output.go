@@ -5,6 +5,7 @@ import (
 
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/recovery/bugs"
 	"github.com/askback/askback/msgid"
 )
 
@@ -72,12 +73,12 @@ func (m *machine) pump(out *output) {
 	}
 	for out.sent < out.Retained.Len() {
 		r := out.Retained.At(out.sent)
-		if r.Gate > m.determinants.durable && m.Bug != earlyRelease { // D2
+		if r.Gate > m.determinants.durable && m.Bug != bugs.EarlyRelease { // D2
 			m.releaseSure(out, r)
 			break
 		}
 		if r.Frame.Last() > out.Released {
-			if r.Offset >= out.Credit+uint64(m.Window) && !m.absorbs(out) && m.Bug != noCredit {
+			if r.Offset >= out.Credit+uint64(m.Window) && !m.absorbs(out) && m.Bug != bugs.NoCredit {
 				break
 			}
 			m.release(out, r.Frame)
@@ -122,7 +123,7 @@ func (m *machine) onHello(out *output, sig *channel.Signal) {
 // position. It reports whether the signal counts.
 func (m *machine) admitTarget(out *output, sig *channel.Signal, restored msgid.Seq) bool {
 	answer := m.Objection(&out.Outlet, sig, restored) // T4, S4
-	if answer.Kind == channel.Mark && m.Bug != noFence || answer.Kind == channel.Refuse && m.Bug != noRefusal {
+	if answer.Kind == channel.Mark && m.Bug != bugs.NoFence || answer.Kind == channel.Refuse && m.Bug != bugs.NoRefusal {
 		m.signalTarget(out, answer)
 		return false
 	}
@@ -162,7 +163,7 @@ func (m *machine) verify(out *output, f channel.Frame) {
 		}
 		f = cut
 	}
-	if f.After != out.haveSum && m.Bug != checksumIgnored {
+	if f.After != out.haveSum && m.Bug != bugs.ChecksumIgnored {
 		m.diverge(out, out.have, f.After)
 	}
 	out.have = 0
@@ -171,7 +172,7 @@ func (m *machine) verify(out *output, f channel.Frame) {
 // verifyEnd: a task that has finished, and has not regenerated all that its targets have, is not deterministic (T5).
 func (m *machine) verifyEnd() {
 	for o := range m.out {
-		if out := &m.out[o]; m.Stage.Finished() && out.have > out.Emitted && m.Bug != checksumIgnored {
+		if out := &m.out[o]; m.Stage.Finished() && out.have > out.Emitted && m.Bug != bugs.ChecksumIgnored {
 			m.diverge(out, out.Emitted, out.Sum)
 		}
 	}
@@ -230,7 +231,7 @@ func (m *machine) onAck(out *output, sig *channel.Signal) {
 
 // trim drops the frames that a durable snapshot of the target covers, and none above them (S1).
 func (m *machine) trim(out *output, stable msgid.Seq) {
-	if m.Bug == earlyTrim {
+	if m.Bug == bugs.EarlyTrim {
 		stable++
 	}
 	out.Stable = stable
@@ -252,7 +253,7 @@ func (m *machine) greet(out *output) {
 
 // mark reports to the target, in order with the data, how far the channel is released (S3).
 func (m *machine) mark(out *output, sig channel.Signal) {
-	if m.Bug == noMark {
+	if m.Bug == bugs.NoMark {
 		return
 	}
 	if m.Stage.Finished() && out.Released >= out.Emitted {
@@ -349,7 +350,7 @@ func (m *machine) blocked() recovery.Output {
 		return recovery.NoOutput
 	}
 	return recovery.Blocked(m.out, m.Window, m.HardBound, func(out *output) (ahead, retained uint64) {
-		if m.Bug != noCredit {
+		if m.Bug != bugs.NoCredit {
 			ahead = m.load(out)
 		}
 		if m.absorbs(out) {

@@ -3,7 +3,7 @@ package backtrack_test
 import (
 	"testing"
 
-	"github.com/askback/askback/internal/recovery/backtrack"
+	"github.com/askback/askback/backtrack"
 	"github.com/askback/askback/internal/recovery/recoverytest"
 )
 

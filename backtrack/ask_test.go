@@ -3,9 +3,9 @@ package backtrack_test
 import (
 	"testing"
 
+	"github.com/askback/askback/backtrack"
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/recovery"
-	"github.com/askback/askback/internal/recovery/backtrack"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/msgid"
 )

@@ -3,6 +3,7 @@ package backtrack
 import (
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/recovery/bugs"
 	"github.com/askback/askback/msgid"
 )
 
@@ -42,7 +43,7 @@ func (m *machine) hello(in *input) {
 
 // onFrame takes a frame that was received, on the data or on the replay subject.
 func (m *machine) onFrame(in *input, f channel.Frame, replay bool) {
-	if f.Incarnation < in.Source && m.Bug != noFence { // T4: a paused old incarnation may still send
+	if f.Incarnation < in.Source && m.Bug != bugs.NoFence { // T4: a paused old incarnation may still send
 		m.Account.Counters.Rejected += uint64(f.Count)
 		return
 	}
@@ -58,7 +59,7 @@ func (m *machine) onFrame(in *input, f channel.Frame, replay bool) {
 	switch {
 	case f.Last() <= in.Accepted: // T1
 		m.Account.CountDuplicates(uint64(f.Count))
-		if m.Bug == duplicateAccepted {
+		if m.Bug == bugs.DuplicateAccepted {
 			in.Ready.Push(f)
 		}
 	case f.First > in.Accepted+1: // T2
@@ -82,7 +83,7 @@ func (m *machine) accept(in *input, f channel.Frame) {
 	if f.First <= in.Accepted && !m.Account.Trim(&f, in.Accepted) { // T1: it straddles
 		return
 	}
-	if f.Before != in.acceptedSum && m.Bug != checksumIgnored { // T5
+	if f.Before != in.acceptedSum && m.Bug != bugs.ChecksumIgnored { // T5
 		m.Fail(&recovery.DivergedError{
 			ID:   msgid.ID{Channel: in.Port.ID, Seq: f.First},
 			Want: in.acceptedSum, Got: f.Before,
@@ -161,7 +162,7 @@ func (m *machine) tickInput(in *input) {
 // not arrived by now are lost (T3). With a greeting, a new incarnation of the source reports how far it has regenerated,
 // and asks for this task's position.
 func (m *machine) onMark(in *input, sig *channel.Signal) {
-	if sig.Incarnation < in.Source && m.Bug != noFence { // T4
+	if sig.Incarnation < in.Source && m.Bug != bugs.NoFence { // T4
 		m.Account.Counters.Rejected++
 		return
 	}
