@@ -204,7 +204,7 @@ func printLines(t *stream.Topology, lines stream.Stream[string]) {
 	fmt.Print(string(text))
 }
 
-// Each order gets the price that a service knows. docs/lookup.md explains it.
+// Each order gets the price that a service knows. docs/guides/lookup.md explains it.
 func Example_lookup() {
 	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprint(w, len(r.URL.Path), " EUR")

@@ -1,6 +1,6 @@
 // Package table declares queries over rows that change, and keeps their results up to date. Each
 // result that leaves a job equals the query over its input after one of the input's transactions.
-// The manual is docs/tables.md.
+// The manual is docs/guides/tables.md.
 //
 //	db := postgres.Follow(t, "shop", config)
 //	orders := postgres.Table[Order](db, "orders")

@@ -65,7 +65,7 @@ func TestDeadLetters(t *testing.T) {
 	}
 }
 
-// TestFailures tries the failure table of docs/errors.md in real runs, as streamtest does not restart
+// TestFailures tries the failure table of docs/guides/errors.md in real runs, as streamtest does not restart
 // a task for every error.
 func TestFailures(t *testing.T) {
 	bad := errors.New("bad")

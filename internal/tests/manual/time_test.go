@@ -17,7 +17,7 @@ type visit struct {
 
 func when(v visit) time.Time { return v.Time }
 
-// The blocks of docs/time.md need no more of these types than a key and a time.
+// The blocks of docs/guides/time.md need no more of these types than a key and a time.
 type (
 	Reading visit
 	Order   visit
@@ -32,7 +32,7 @@ func newUsage() *Usage { return new(Usage) }
 
 func (*Usage) Take(_ *stream.Context, r Reading, out func(Reading)) error { out(r); return nil }
 
-// sendVisits returns a harness whose input has the six visits of docs/time.md.
+// sendVisits returns a harness whose input has the six visits of docs/guides/time.md.
 func sendVisits[T ~struct {
 	Page string
 	Time time.Time

@@ -19,7 +19,7 @@ import (
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
-// TestTutorial types docs/tutorial.md into a shell. The folder is the test's own, and its shell polls
+// TestTutorial types docs/guides/tutorial.md into a shell. The folder is the test's own, and its shell polls
 // without a pause: then the kill often falls between the snapshots of two tasks, as a reader's may.
 func TestTutorial(t *testing.T) {
 	suite.System(t)
@@ -27,7 +27,7 @@ func TestTutorial(t *testing.T) {
 	own := strings.NewReplacer("/tmp/orders", filepath.Join(dir, "orders"),
 		"ls out | grep -q '[0-9]$'; do sleep 0.1", "compgen -G 'out/*[0-9]' >/dev/null; do :")
 	// On a busy machine a run also reports which task it waits for.
-	output := typeIn(t, dir, "tutorial.md", "", own, regexp.MustCompile(`(?m)^(waiting|goes on) .*\n`))
+	output := typeIn(t, dir, "guides/tutorial.md", "", own, regexp.MustCompile(`(?m)^(waiting|goes on) .*\n`))
 
 	kill := regexp.MustCompile(`exit status 137\n(\d+) of (\d+) orders`).FindStringSubmatch(output)
 	if kill == nil {

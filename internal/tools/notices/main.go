@@ -65,7 +65,7 @@ type module struct {
 	Main               bool
 }
 
-// targets are the systems that docs/install.md names. Each links some modules that the others do not.
+// targets are the systems that docs/guides/install.md names. Each links some modules that the others do not.
 var targets = []string{"linux/amd64", "linux/arm64", "darwin/arm64", "windows/amd64"}
 
 // linked returns the modules whose packages our packages import on any target, themselves or by others; those of tests and
