@@ -202,7 +202,7 @@ func WithDrain(start <-chan struct{}, limit time.Duration) Option {
 
 // WithPark ends the run at once, as WithDrain does with a start that is closed. But it does not
 // process the tuples in flight: it saves them with the state, and another program can go on from that.
-// Some changes of plan, such as other numbers of tasks, may have to wait for the next start (docs/trouble.md).
+// Some changes of plan, such as other numbers of tasks, may have to wait for the next start (docs/lifecycle.md).
 // It is for a log whose program crashes or hangs at a tuple. A run that fails does the same by itself.
 // With another strategy than backtrack, or the log of an earlier release, it drains.
 func WithPark() Option {

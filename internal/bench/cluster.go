@@ -46,7 +46,7 @@ var twoHosts = layout{hosts: 2, roles: []role{
 	{"a b", "supervisor --name $ --dir host-$ --slots 2 --worker-memory 0 --stop-workers --stop-wait 1s --cgroup none --log-level warn"},
 }}
 
-// securedLayout is the cluster of docs/cluster.md, with TLS and credentials.
+// securedLayout is the cluster of docs/guides/cluster.md, with TLS and credentials.
 var securedLayout = layout{secured: true, hosts: 3, roles: []role{
 	{"1 2 3", "server --config keys/server-$.conf"},
 	{"1 2", "nimbus --name nimbus-$ --creds keys/nimbus.creds --trust keys/trust --issuer keys/issuer.json"},

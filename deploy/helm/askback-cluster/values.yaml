@@ -1,4 +1,4 @@
-# docs/kubernetes-cluster.md describes this chart. "askback auth secrets" makes the Secrets that it needs.
+# docs/kubernetes.md describes this chart. "askback auth secrets" makes the Secrets that it needs.
 
 # An image of deploy/docker/Dockerfile.
 image:

@@ -19,7 +19,7 @@ func TestChart(t *testing.T) {
 	suite.System(t)
 	t.Parallel()
 	r := newRelease(t)
-	r.shell(r.page("## Install"))
+	r.shell(r.page("## Install a cluster"))
 	r.ns.Must(r.ns.Kubectl("label", "namespace", r.ns.Name, "pod-security.kubernetes.io/enforce=restricted"))
 	r.upgrade(r.sharing()...)
 	for _, workload := range []string{"statefulset/askback-server", "deployment/askback-nimbus", "statefulset/askback-supervisor"} {
@@ -105,7 +105,7 @@ func (r *release) survives() {
 	r.flows(job)
 
 	before := r.ns.Must(server.Exec("cat", "/etc/askback/server-3.pem"))
-	r.shell(r.page("## Operating"))
+	r.shell(r.page("## Operate the cluster"))
 	for _, pod := range slices.Backward(r.pods) {
 		if code := pod.Stop(); code != 0 {
 			t.Errorf("%s exits with %d after SIGTERM", pod.Name, code)

@@ -19,12 +19,12 @@ import (
 )
 
 const (
-	guide        = "docs/cluster.md"
+	guide        = "docs/guides/cluster.md"
 	guideSection = "## Three nodes with TLS"
 	guideDir     = "/tmp/askback" // where the page has everything
 )
 
-// TestGuide types the commands of docs/cluster.md into a shell, in a directory and with ports of the test's own. The
+// TestGuide types docs/guides/cluster.md into a shell, in a directory and with ports of the test's own. The
 // page ends with a comparison of the counts, so a shell that ends well has counted right.
 func TestGuide(t *testing.T) {
 	suite.System(t)

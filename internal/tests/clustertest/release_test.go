@@ -38,7 +38,11 @@ func newRelease(t *testing.T) *release {
 }
 
 func (r *release) page(section string) string {
-	return shellBlocks(string(must.Get(os.ReadFile("../../../docs/kubernetes-cluster.md"))), section)
+	script := shellBlocks(string(must.Get(os.ReadFile("../../../docs/guides/kubernetes.md"))), section)
+	if script == "" {
+		r.t.Fatalf("docs/guides/kubernetes.md has no commands under %q", section)
+	}
+	return script
 }
 
 // run runs commands as the user types them. It returns their standard output, or with an error all output.

@@ -9,8 +9,8 @@ import (
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
-// TestLife types docs/life.md into a shell. The folder and the port of the cluster are the test's own,
-// and its commands have the patience that a busy machine needs.
+// TestLife types the first part of docs/guides/life.md into a shell. The folder and the port of the cluster
+// are the test's own, and its commands have the patience that a busy machine needs.
 func TestLife(t *testing.T) {
 	suite.System(t)
 	t.Parallel()
@@ -26,5 +26,19 @@ trap 'kill $(jobs -p) 2>/dev/null || true; wait' EXIT
 		ready, ready+"ASKBACK_SERVER=$(grep -om1 'nats://[0-9.:]*' dev.log)\nexport ASKBACK_SERVER\n",
 		" >v", " --drain-timeout 0 >v")
 	progress := regexp.MustCompile(`(?m)^(.* …|uploaded .*)\n`)
-	typeIn(t, dir, "life.md", preamble, own, progress)
+	life, _ := lifeParts(t)
+	typeBlocks(t, dir, life, preamble, own, progress)
+}
+
+// lifeParts divides all blocks of docs/guides/life.md between its two jobs.
+func lifeParts(t *testing.T) (life, trouble []block) {
+	t.Helper()
+	const heading = "\n## When a job is in trouble\n"
+	page := read(t, root+"/docs/guides/life.md")
+	first, _, _ := strings.Cut(page, heading)
+	all, n := blocks(page), len(blocks(first))
+	if n == 0 || n == len(all) {
+		t.Fatalf("docs/guides/life.md: want blocks before and after the heading %q", heading)
+	}
+	return all[:n], all[n:]
 }

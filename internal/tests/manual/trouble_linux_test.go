@@ -9,7 +9,7 @@ import (
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
-// TestTrouble types docs/trouble.md into a shell, in a folder of its own.
+// TestTrouble types the second part of docs/guides/life.md into a shell, in a folder of its own.
 func TestTrouble(t *testing.T) {
 	suite.System(t)
 	t.Parallel()
@@ -20,5 +20,6 @@ trap 'kill $(jobs -p) 2>/dev/null || true; wait' EXIT
 `
 	// On a busy machine a newer restore point could come before the kill.
 	own := strings.NewReplacer("/tmp/bank", dir, " >v3.log", " --restore-point-every 1h >v3.log")
-	typeIn(t, dir, "trouble.md", preamble, own, regexp.MustCompile(`(?m)^.* Killed .*\n`))
+	_, trouble := lifeParts(t)
+	typeBlocks(t, dir, trouble, preamble, own, regexp.MustCompile(`(?m)^.* Killed .*\n`))
 }

@@ -60,7 +60,12 @@ go() (
 // before it, but for the noise.
 func typeIn(t *testing.T, dir, page, preamble string, own *strings.Replacer, noise *regexp.Regexp) string {
 	t.Helper()
-	all := blocks(read(t, filepath.Join(root, "docs", page)))
+	return typeBlocks(t, dir, blocks(read(t, filepath.Join(root, "docs", page))), preamble, own, noise)
+}
+
+// typeBlocks is typeIn for a part of a page.
+func typeBlocks(t *testing.T, dir string, all []block, preamble string, own *strings.Replacer, noise *regexp.Regexp) string {
+	t.Helper()
 	const next = "--- next block\n"
 	var script strings.Builder
 	for _, b := range all {

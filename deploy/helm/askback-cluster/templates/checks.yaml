@@ -24,7 +24,7 @@
 {{- $persistence := toJson .Values.server.persistence }}
 {{- $was := lookup "apps/v1" "StatefulSet" .Release.Namespace (print $name "-server") | dig "metadata" "annotations" "askback/persistence" $persistence }}
 {{- if ne $was $persistence }}
-{{- fail (printf "server.persistence was %s, and a StatefulSet cannot change it: run \"kubectl -n %s delete statefulset %s-server --cascade=orphan\", which keeps the pods, and upgrade again. That affects only new claims: docs/kubernetes-cluster.md shows how to enlarge the others" $was .Release.Namespace $name) }}
+{{- fail (printf "server.persistence was %s, and a StatefulSet cannot change it: run \"kubectl -n %s delete statefulset %s-server --cascade=orphan\", which keeps the pods, and upgrade again. That affects only new claims: docs/kubernetes.md shows how to enlarge the others" $was .Release.Namespace $name) }}
 {{- end }}
 
 {{- /* The Secrets may come later, and helm template sees none. */}}
