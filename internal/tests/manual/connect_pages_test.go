@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -28,9 +29,12 @@ import (
 	"github.com/askback/askback/stream"
 )
 
+// connectGuide has the first jobs with files, Kafka and PostgreSQL, each with one shell block.
+const connectGuide = "../guides/connect"
+
 func TestConnectFiles(t *testing.T) {
 	suite.System(t)
-	s := newConnectSite(t, "files")
+	s := newConnectSite(t, connectGuide)
 	const lines = 20_000
 	var text, packed, want strings.Builder
 	for n := 1; n <= lines; n += 2 {
@@ -94,7 +98,7 @@ func TestConnectJetStream(t *testing.T) {
 
 func TestConnectPostgres(t *testing.T) {
 	suite.System(t)
-	s := newConnectSite(t, "postgres")
+	s := newConnectSite(t, connectGuide)
 	pg := pgtest.Start(t)
 	db := must.Get(sql.Open("pgx", pg.DSN()))
 	defer db.Close()
@@ -103,7 +107,7 @@ func TestConnectPostgres(t *testing.T) {
 	s.write("visits.txt", strings.Repeat("/home\n", 5000)+"no path\n"+strings.Repeat("/cart\n", 5000))
 	load := func() {
 		t.Helper()
-		s.run(s.blocks["sh"][0], 0, "2 tasks killed")
+		s.run(s.blocks["sh"][2], 0, "2 tasks killed")
 		var rows, distinct int
 		const count = "SELECT count(*), count(DISTINCT line_number) FROM visits"
 		must.Do(t, db.QueryRow(count).Scan(&rows, &distinct))
@@ -117,7 +121,7 @@ func TestConnectPostgres(t *testing.T) {
 	}
 
 	load()
-	s.run("rm -r store rejected.json\n"+s.blocks["sh"][0], 1, "output exists already")
+	s.run("rm -r store rejected.json\n"+s.blocks["sh"][2], 1, "output exists already")
 	s.run("rm -r store", 0, "")
 	must.Get(db.Exec(s.blocks["sql"][1]))
 	load()
@@ -166,7 +170,7 @@ journal.clicks.nats.clicks.app tap
 	s.until("the topology has written each line once", func() bool { return s.cat("seen.????????") == want })
 }
 
-// The tables under "Guarantee" have a column for each of these sinks, and a row for each strategy.
+// The table under "Strategies" in sinks.md has a row for each of these sinks.
 func TestConnectRejectedStrategies(t *testing.T) {
 	type row struct{ N int }
 	publish := func(atLeastOnce bool) stream.Sink[row] {
@@ -177,25 +181,37 @@ func TestConnectRejectedStrategies(t *testing.T) {
 		open := func() (*sql.DB, error) { return nil, sql.ErrConnDone }
 		return postgres.Sink[row](postgres.Config{Open: open, Table: "t", Hold: hold})
 	}
-	for page, sinks := range map[string][]stream.Sink[row]{
-		"files":     {files.Sink[row]("out")},
-		"jetstream": {publish(false), publish(true)},
-		"postgres":  {insert(false), insert(true)},
-	} {
-		for _, under := range strategy.All() {
-			line := regexp.MustCompile("(?m)^\\|[^|]*`" + under.String() + "`[^|]*\\|(.*)")
-			found := line.FindStringSubmatch(connectPage(t, page))
-			if found == nil {
-				t.Fatalf("%s.md has no row for %v", page, under)
-			}
-			for i, sink := range sinks {
-				top := stream.New("t")
-				stream.To(stream.From(top, "in", stream.Slice(row{})), "out", sink)
-				_, err := askback.Plan(top, askback.WithStrategy(under))
-				if says := strings.TrimSpace(strings.Split(found[1], "|")[i]); (says == "rejected") != (err != nil) {
-					t.Errorf("%s.md, %v, column %d says %q; the error is %v", page, under, i+1, says, err)
-				}
-			}
+	checkStrategies(t, "files", files.Sink[row]("out"))
+	checkStrategies(t, "JetStream", publish(false))
+	checkStrategies(t, "JetStream with `AtLeastOnce`", publish(true))
+	checkStrategies(t, "PostgreSQL", insert(false))
+	checkStrategies(t, "PostgreSQL with `Hold`", insert(true))
+}
+
+// checkStrategies checks that a row of that table says "rejected" for exactly the strategies under
+// which a job with the sink has no plan.
+func checkStrategies[T any](t *testing.T, name string, sink stream.Sink[T]) {
+	t.Helper()
+	_, table, _ := strings.Cut(connectPage(t, "sinks"), "## Strategies")
+	cells := func(first string) []string {
+		found := regexp.MustCompile(`(?m)^\| ` + regexp.QuoteMeta(first) + ` \| (.*) \|$`).FindStringSubmatch(table)
+		if found == nil {
+			t.Fatalf("sinks.md has no row for %s", first)
+		}
+		return strings.Split(found[1], " | ")
+	}
+	header, row := cells("sink"), cells(name)
+	for _, under := range strategy.All() {
+		column := slices.Index(header, "`"+under.String()+"`")
+		if column < 0 {
+			t.Fatalf("sinks.md has no column for %v", under)
+		}
+		var value T
+		top := stream.New("t")
+		stream.To(stream.From(top, "in", stream.Slice(value)), "out", sink)
+		_, err := askback.Plan(top, askback.WithStrategy(under))
+		if (row[column] == "rejected") != (err != nil) {
+			t.Errorf("sinks.md says %q for %s under %v; the error is %v", row[column], name, under, err)
 		}
 	}
 }
