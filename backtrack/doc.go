@@ -167,7 +167,7 @@
 //     consume in 0.4 s, and whose results its own targets have room for. So a drain is short, however
 //     slow a step is. Grants begin small. (grant.go, and recovery.Flow)
 //   - L4: a run that emits megabytes is suspended while an output is blocked, unless its frames wait
-//     for a snapshot. It stays one run (C1). The last one of a record is no debt. (ADR 0084)
+//     for a snapshot. It stays one run (C1). The last one of a record is no debt. (docs/design/flow-control.md)
 //
 // Trial, when all tasks start with a program that may have changed (trial.go):
 //
@@ -184,7 +184,7 @@
 //
 //   - K1: a parked task runs its operator only while a target has, or needs, output that it has not emitted again. It takes one
 //     item at a time, unless it is known to have come further. So it never meets a tuple that it has failed at,
-//     but for a sink whose record needs a later one (ADR 0080), and a call that was suspended (L4).
+//     but for a sink whose record needs a later one (docs/design/savepoints.md), and a call that was suspended (L4).
 //   - K2: a task without a record of its turns tells its source, item by item, what it needs for that.
 //   - K3: during the drain its sources send it all that they have, beyond their bounds. They are clean once it has received that.
 //     It is clean only when each has answered its hello, and so listens to no earlier incarnation. Each names the
@@ -235,12 +235,12 @@
 //   - A channel has 1 MiB of credit (Window), or less by its grant (L3). Without credit
 //     the source takes no input, and a run that has emitted 4 MiB waits (L4).
 //   - At 1 MiB of retained frames (SoftBound) a task urges its targets to snapshot. At 64 MiB
-//     (HardBound) it takes no input, unless it is in replay debt (ADR 0006). On a cluster both are
+//     (HardBound) it takes no input, unless it is in replay debt (docs/design/recovery.md). On a cluster both are
 //     lower if three snapshots of all tasks would take more than half of the log.
 //   - A task holds HardBound and four windows of received frames, and twice that for frames that
 //     fill a hole. It drops further frames, counts them (Overflow) and asks for them again. A parked
 //     task takes all that its sources have.
 //   - One append of at most 64 KiB of determinants is in flight. The rest gathers, run-length
 //     encoded.
-//   - Each bound lets one frame with a single tuple of up to 65 MiB pass (ADR 0076).
+//   - Each bound lets one frame with a single tuple of up to 65 MiB pass (docs/design/channels.md).
 package backtrack

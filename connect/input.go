@@ -7,7 +7,7 @@ import (
 )
 
 // untypedInput converts between the types of a connector and those of the runtime. It is all that is
-// compiled for each T and P, beside the methods of Batch (ADR 0048).
+// compiled for each T and P, beside the methods of Batch (docs/design/code.md).
 func untypedInput[T any, P Position](in Input[T, P]) *source.Input {
 	typed := func(all map[string]source.Position) map[string]P {
 		positions := make(map[string]P, len(all))

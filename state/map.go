@@ -14,7 +14,7 @@ import (
 // Threading: a map belongs to its store's goroutine.
 type Map[K Key, V any] keyed.Map
 
-// The methods of Map are compiled for each K and V, and so only convert (ADR 0048).
+// The methods of Map are compiled for each K and V, and so only convert (docs/design/code.md).
 
 // Key is what may key a map: text or an integer.
 type Key interface {

@@ -18,7 +18,7 @@ import (
 //	to more tasks                    to the task of the key that it last had
 //	the same, and it has had none    to the tasks in turn: order ends
 //
-// In the plan each of them is a shuffle, which the sending operator steers (ADR 0075).
+// In the plan each of them is a shuffle, which the sending operator steers (docs/design/channels.md).
 
 // A heritage is what is known about the order of the values of an output.
 type heritage struct {

@@ -10,7 +10,7 @@ import (
 )
 
 // The steps of package table are nodes like all others. Only their sequencer is made here: all
-// tables that meet have one, so two become one when a step reads tables of both (ADR 0085).
+// tables that meet have one, so two become one when a step reads tables of both (docs/design/tables.md).
 
 // A declarer is the Source by which package table adds a step.
 type declarer interface{ Declaration() *operator.Declaration }

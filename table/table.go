@@ -18,7 +18,7 @@ type Table[T any] struct {
 	handle
 }
 
-// A handle is a table to code that is not compiled for its type (ADR 0048).
+// A handle is a table to code that is not compiled for its type (docs/design/code.md).
 type handle struct {
 	changes, keeper untyped
 	types           relation.Types

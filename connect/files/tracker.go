@@ -37,7 +37,7 @@ type followedEnd = scan.End[followedFile]
 //
 // The tasks of a local run share one. Then a new generation goes to the task that has its log. On a
 // cluster one task has all. Tasks that are apart, as release 0.2 has left them, have one each, and a
-// generation goes to the task of its first record, which is the same in all its forms (ADR 0083).
+// generation goes to the task of its first record, which is the same in all its forms (docs/design/sources.md).
 type tracker struct {
 	*followOptions
 	task   bolt.Task // any of them

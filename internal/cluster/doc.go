@@ -43,19 +43,19 @@
 //     stream.
 //  4. Nimbus writes the record, and then writes it again with a placement, which answers Submit.
 //  5. Each supervisor with a slot in the record fetches the program, checks signature and digest,
-//     requests the worker's permissions, and executes it with the Launch on descriptor 3 (ADR
-//     0027). The workers of each of up to 32 topologies have a NATS account of their own (ADR
-//     0017, 0032).
+//     requests the worker's permissions, and executes it with the Launch on descriptor 3
+//     (docs/design/security.md). The workers of each of up to 32 topologies have a NATS account of their own
+//     (docs/design/security.md).
 //  6. The worker builds the plan, compares it with the Spec's version, opens the log and starts
 //     its tasks.
 //
 // # One worker killed
 //
 //  1. The kernel notifies the supervisor, which kills what is left in the worker's cgroup.
-//  2. The spare process gets the Launch and becomes the worker (ADR 0038). Without one the program
+//  2. The spare process gets the Launch and becomes the worker (docs/design/cluster.md). Without one the program
 //     is checked and executed. A second later another spare starts.
 //  3. The worker's tasks are restored, and ask for what they missed. No other task restarts. A
 //     task with a ready standby moves to the standby's worker instead.
 //  4. If supervisor and worker are both silent for the detection time, nimbus places the tasks
-//     elsewhere (ADR 0037). A worker that was only cut off is fenced at its next append, and ends.
+//     elsewhere (docs/design/cluster.md). A worker that was only cut off is fenced at its next append, and ends.
 package cluster

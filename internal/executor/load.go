@@ -11,7 +11,7 @@ import (
 	"github.com/askback/askback/topology"
 )
 
-// A gauge measures the load of one incarnation (ADR 0072). But for appended, its methods are called
+// A gauge measures the load of one incarnation (docs/design/flow-control.md). But for appended, its methods are called
 // on the task's goroutine.
 type gauge struct {
 	linger  *linger.Linger // nil: nothing waits
@@ -45,8 +45,9 @@ func (g *gauge) begin(now time.Time) time.Time {
 }
 
 // phase returns recovery.Pace.Phase for a pause. The tasks of an operator append at the same moments of
-// the wall clock, so their appends share the system calls, the wakings and the round of replication (ADR 0089).
-// The next operator's moments are a quarter of a pause later, when the released frames have arrived.
+// the wall clock, so their appends share the system calls, the wakings and the round of replication
+// (docs/design/flow-control.md). The next operator's moments are a quarter of a pause later, when the
+// released frames have arrived.
 func (g *gauge) phase(pause int64) recovery.Tick {
 	if pause == 0 {
 		return 0

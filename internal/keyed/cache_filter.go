@@ -6,7 +6,7 @@ import "math/bits"
 // is a Bloom filter in memory, with four bits in one word for a key. It is never stored.
 //
 // Invariant: a whole filter has the key of each entry that is not cached. It gets those that are
-// evicted, and the others by a scan, for which the reads that find nothing pay (ADR 0087).
+// evicted, and the others by a scan, for which the reads that find nothing pay (docs/design/state.md).
 type filter struct {
 	words []uint64 // a power of two of them, or none
 	whole bool

@@ -30,7 +30,7 @@ func (s *Store) DiskBytes() int64 {
 }
 
 // A diskStore is the backend of a store on disk. The table of each map is a write-back cache over
-// one engine (ADR 0069):
+// one engine (docs/design/state.md):
 //
 //	         at each snapshot, and at eviction
 //	cache ────────────────────────────────────────▶ changelog

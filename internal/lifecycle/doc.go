@@ -59,7 +59,7 @@
 // on as it was. After it the savepoint is needed until each task has a snapshot: then Settle.
 //
 // An operator that holds up such a drain is Parked, and the savepoint holds its input. The next plan
-// then begins with a Flush (ADR 0080).
+// then begins with a Flush (docs/design/savepoints.md).
 //
 // A cluster runs both plans side by side, with ToMove. A local run is stopped and saved, and the
 // next process is Starting.

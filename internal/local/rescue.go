@@ -18,7 +18,7 @@ import (
 )
 
 // A rescue writes the parting savepoint of a run that cannot drain. It parks the operators in
-// trouble, and the savepoint holds their input (ADR 0080).
+// trouble, and the savepoint holds their input (docs/design/savepoints.md).
 type rescue struct {
 	rescuing bool
 	revive   func(task int)   // starts a task again that has failed

@@ -46,7 +46,7 @@ func (a asked) Ask(ctx context.Context, q *inspect.Question) (*inspect.Answer, e
 	return answer, err
 }
 
-// A task that fails again and again answers only while its operator is parked (ADR 0080).
+// A task that fails again and again answers only while its operator is parked (docs/design/savepoints.md).
 const (
 	askedFor          = 10 * time.Second // it stays so after a question: a command asks many
 	longestInspection = time.Minute      // so a script that polls does not stop the job for good

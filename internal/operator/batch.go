@@ -5,7 +5,7 @@ import (
 )
 
 // A Batch is the values of some tuples that follow each other in a frame. They are decoded together,
-// and the task then pushes them without a cursor or a call of Execute for each (ADR 0073).
+// and the task then pushes them without a cursor or a call of Execute for each (docs/design/operators.md).
 type Batch struct {
 	Len int
 	// Current is the index of the value for which user code runs, so that its error or panic names its tuple.

@@ -9,8 +9,8 @@ import (
 )
 
 // A Copy exports the state of all steps while the task works, as a virtual machine is moved: a first round writes all
-// entries, and each further one what has changed meanwhile (ADR 0064). Its methods are called between calls of the
-// task, and change no result.
+// entries, and each further one what has changed meanwhile (docs/design/savepoints.md). Its methods are
+// called between calls of the task, and change no result.
 //
 // Work is counted in bytes, with entryCost for each entry.
 type Copy struct {

@@ -23,7 +23,7 @@
 //   - An Entry is one item of a step's exported state.
 //   - A Copy writes the entries of an Instance while it works, and revises those that change.
 //
-// One goroutine owns an instance. Code that does not look into values is not generic (ADR 0048).
+// One goroutine owns an instance. Code that does not look into values is not generic (docs/design/code.md).
 // A function that returns the closure for a value is marked go:noinline: inlining copies the closure,
 // and nothing is inlined in the copy. All conversions between a Ref and a typed pointer are in ref.go.
 package operator

@@ -11,7 +11,7 @@ import (
 )
 
 // A Route tells how the values of a stream find their task of one reader, where the grouping of the
-// plan's edge does not (ADR 0075). The first of Key, LastKey and Forward that gives a key counts.
+// plan's edge does not (docs/design/channels.md). The first of Key, LastKey and Forward that gives a key counts.
 // Without one the grouping picks.
 type Route struct {
 	Stream, To string

@@ -43,7 +43,8 @@ type Table struct {
 	// Copied marks a table OfTask that is alike in all tasks.
 	Copied bool
 
-	// Rows is the map with one row for each entry. Such a table is copied while the task works (ADR 0064).
+	// Rows is the map with one row for each entry. Such a table is copied while the task works
+	// (docs/design/savepoints.md).
 	Rows *keyed.Map
 	// Split returns the key and the value of a row's entry, and sets its notes. It is also called in the midst of the
 	// step's work, as the row is deleted. If a note changes and the row does not, the step calls Rows.Revise.

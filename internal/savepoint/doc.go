@@ -1,5 +1,5 @@
 // Package savepoint holds the state of a topology in a form that depends on no plan. Savepoints, upgrades and
-// rescaling all move state in it (ADR 0067).
+// rescaling all move state in it (docs/design/savepoints.md).
 //
 // The nouns:
 //

@@ -21,7 +21,8 @@ func (c *clock) held(in int) bool {
 }
 
 // lagging implements recovery.Turns.Lagging. What the other inputs are ahead stays open in the task's state,
-// which is slower the larger it is. Without event time, branches that meet are kept in step by the age of their frames (ADR 0088).
+// which is slower the larger it is. Without event time, branches that meet are kept in step by the age of
+// their frames (docs/design/flow-control.md).
 func (c *clock) lagging() int {
 	switch {
 	case !c.load.Pressed:

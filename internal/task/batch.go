@@ -11,7 +11,7 @@ import (
 )
 
 // batchers returns the bolt if it takes the delivered frame in batches: of rows, or of values for
-// typed steps (ADR 0073). It does only where no tuple is followed, tried again or given up by
+// typed steps (docs/design/operators.md). It does only where no tuple is followed, tried again or given up by
 // itself. So an error ends the incarnation, and with it the state that a part of a batch has changed.
 func (c *consumer) batchers() (bolt.FrameExecutor, *operator.Instance) {
 	switch {

@@ -14,7 +14,8 @@ import (
 	"github.com/askback/askback/topology"
 )
 
-// A source that has never run under release 0.2 must not look like a new one after the upgrade; see ADR 0083.
+// A source that has never run under release 0.2 must not look like a new one after the upgrade; see
+// docs/design/sources.md.
 func TestDrainOfRelease02LeavesASnapshot(t *testing.T) {
 	b := topology.New("drain")
 	b.Spout("a", spout.Func(func() spout.Spout { return new(once) })).Fields("n")

@@ -5,7 +5,7 @@ import (
 	"github.com/askback/askback/internal/recovery"
 )
 
-// A run that emits much sends its output in portions (ADR 0084). After each the task waits, within
+// A run that emits much sends its output in portions (docs/design/flow-control.md). After each the task waits, within
 // the run, until its targets have room:
 //
 //	Work ─► operator ─► Emit ─► a frame is full ─► portion ─► Config.Wait ─► Receive, Answered, Tick, Work, Idle

@@ -1,4 +1,4 @@
-// Package sizes holds the limits of a record and a message, in bytes (ADR 0076). The one
+// Package sizes holds the limits of a record and a message, in bytes (docs/design/channels.md). The one
 // that can be set comes in the context of a task's calls, so it passes through a user's wrappers of
 // sources and formats.
 package sizes

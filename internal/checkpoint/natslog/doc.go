@@ -37,9 +37,9 @@
 // # Size, and a full log
 //
 //   - For each task the log keeps two snapshots that are synced to disk, and what was written
-//     since: about three sync intervals (ADR 0033). A task whose state is in files keeps only one
+//     since: about three sync intervals (docs/design/task-log.md). A task whose state is in files keeps only one
 //     when it is idle or the log is full, since the one before may hold an old base.
-//   - On a cluster the log is limited to its share of the store (ADR 0024). The embedded server
+//   - On a cluster the log is limited to its share of the store (docs/design/cluster.md). The embedded server
 //     has no limit but its disk.
 //   - When the log is full, appends are retried with growing pauses. Frames wait for their gates,
 //     and backpressure stops the rest. LogError of the task's status holds the reason.

@@ -57,7 +57,7 @@
 //     and keepalives, and join nimbus; a manager for each slot; and one for each relay.
 //   - A manager keeps only the newest update and the newest heartbeat.
 //   - A relay queues 16 chunks of 64 KiB, and drops what the disk does not take within a second
-//     (ADR 0028). It keeps a file of --max-log and four older ones.
+//     (docs/design/monitoring.md). It keeps a file of --max-log and four older ones.
 //   - At most 16 requests read output at once. Each reads the newest 64 MiB and returns 4 MiB, in
 //     messages of 64 KiB.
 //

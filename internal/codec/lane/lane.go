@@ -1,5 +1,5 @@
 // Package lane lets typed steps encode their values straight into the open frames of their task,
-// without a row between (ADR 0073).
+// without a row between (docs/design/operators.md).
 package lane
 
 import "math/bits"

@@ -27,7 +27,7 @@ func (k Key) Target(tasks int) int {
 	return int(target)
 }
 
-// A Steering is how typed steps route the tuples of one edge, in place of its grouping (ADR 0075).
+// A Steering is how typed steps route the tuples of one edge, in place of its grouping (docs/design/channels.md).
 // They set it before each tuple, and the task reads it.
 type Steering struct {
 	Key     Key   // picks the target; without one the grouping does

@@ -1,4 +1,5 @@
-// Package short holds keys of up to 16 bytes in two words, and computes their grouping hash (docs/adr/0007). The compiler inlines all its functions.
+// Package short holds keys of up to 16 bytes in two words, and computes their grouping hash
+// (docs/design/channels.md). The compiler inlines all its functions.
 package short
 
 import (

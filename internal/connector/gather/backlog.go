@@ -6,7 +6,7 @@ import (
 )
 
 // backlogs has the topologies with a source in this process that works off a backlog, and until when
-// that counts. It only sets the pace of commits, so it is in no log (ADR 0091).
+// that counts. It only sets the pace of commits, so it is in no log (docs/design/sinks.md).
 var backlogs = struct {
 	sync.Mutex
 	until map[string]time.Time

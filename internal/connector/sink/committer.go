@@ -167,7 +167,8 @@ func (c *committer) run() {
 }
 
 // pause returns how long a commit that is not full waits, so long after the last one has begun. Without an
-// Interval it follows the load: while the job has a backlog, commits would only take time from that (ADR 0091).
+// Interval it follows the load: while the job has a backlog, commits would only take time from that
+// (docs/design/sinks.md).
 func (c *committer) pause(since time.Duration, urgent bool) time.Duration {
 	switch interval := c.of.opt.Interval; {
 	case interval == 0 && urgent: // the task upstream may wait for that snapshot

@@ -1,4 +1,4 @@
-// Package sink is the runtime of all sinks that write exactly once (ADR 0066, 0078). It knows no type
+// Package sink is the runtime of all sinks that write exactly once (docs/design/sinks.md). It knows no type
 // of values and does no I/O. A connector implements Output, embeds the type of its mode, and puts a
 // generic shell on top that adds Write. Package gather is the contract with the task.
 //
@@ -46,7 +46,7 @@
 //
 // # An output that is down
 //
-// A parked task whose output does not answer is away (ADR 0082). It leaves the marks of its snapshot,
+// A parked task whose output does not answer is away (docs/design/sinks.md). It leaves the marks of its snapshot,
 // and a Doubt for each cell. The next plan resolves that in three steps:
 //
 //	Survey ──► a snapshot with the Fate of each tuple in flight ──► Seize

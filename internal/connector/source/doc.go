@@ -7,14 +7,14 @@
 // One goroutine lists the partitions, and one for each partition reads and decodes two batches ahead;
 // that of a Sleeper ends while it has caught up.
 // They wake the task. It gives a turn to the partition that is furthest behind in event time, and
-// records that, so that a restored task emits the same (ADR 0065). Two more goroutines pass stored
+// records that, so that a restored task emits the same (docs/design/sources.md). Two more goroutines pass stored
 // positions to a Reporter and a Releaser. A task without a Waker, as in the simulator, makes all
 // these calls itself, so that its run is repeatable.
 //
 // The table of a task's partitions is its position (position.go). With another number of tasks the
 // tables are divided anew (carry.go).
 //
-// The runtime is compiled once, for all types T of values and P of positions (ADR 0048). A record
+// The runtime is compiled once, for all types T of values and P of positions (docs/design/code.md). A record
 // passes only through generic code: connect.Batch.Add, and the loop of NewReader. Reflection is for
 // what happens once a batch or a turn. Askback's own connectors do not know T either: see InPlace.
 package source

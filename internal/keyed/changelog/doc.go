@@ -21,7 +21,7 @@
 // A standby applies only the pieces. It reads a base when it begins, and when the pieces that it
 // lacks are gone.
 //
-// The files are kept beside the task log, by package checkpoint. ADR 0068 and 0086 have the reasons.
+// The files are kept beside the task log, by package checkpoint. docs/design/state.md has the reasons.
 //
 // # Goroutines and bounds
 //

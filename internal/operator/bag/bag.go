@@ -2,9 +2,9 @@
 //
 // A bag holds items, which are bytes, each with a weight that is not zero. It is a B+ tree whose
 // nodes are values of two ordinary maps: the roots by key, and all other nodes by number. So
-// snapshots, changelogs, standbys and the disk need know nothing of it (ADR 0071, 0085). A small
-// bag is one entry. A change costs the logarithm of a bag's size, and rewrites one node. No node
-// is empty, and nodes are not joined.
+// snapshots, changelogs, standbys and the disk need know nothing of it (docs/design/state.md,
+// docs/design/tables.md). A small bag is one entry. A change costs the logarithm of a bag's size, and
+// rewrites one node. No node is empty, and nodes are not joined.
 //
 // Bags belong to the goroutine of their store.
 package bag

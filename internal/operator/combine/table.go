@@ -1,5 +1,5 @@
 // Package combine holds the partial results of frequent keys in the task where their values are made,
-// for Combine of folds and of windows (ADR 0041).
+// for Combine of folds and of windows (docs/design/operators.md).
 package combine
 
 import (

@@ -15,7 +15,7 @@ import (
 )
 
 // Periods remember when keys have come, for a time, on disk. Each period of half that time has an
-// unordered map, which is cleared as a whole. So a key costs one row, and its end nothing (ADR 0087).
+// unordered map, which is cleared as a whole. So a key costs one row, and its end nothing (docs/design/state.md).
 //
 // They take the bulk of the keys, and decline the others: those of a period with few keys, such as
 // of a wrong clock, and all while they are being copied. Nil Periods have no keys, and decline all.

@@ -1,6 +1,6 @@
 // Package join executes Join (interval.go) and Enrich (enrich.go). Both keep the values of two sides
 // in keyed state, and drop them by an agenda as event time goes on. They know values by their
-// addresses: only InputOf and Storable are compiled for each type (ADR 0048).
+// addresses: only InputOf and Storable are compiled for each type (docs/design/code.md).
 package join
 
 import (

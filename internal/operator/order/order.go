@@ -1,4 +1,4 @@
-// Package order holds values until event time has reached them (ADR 0061), and executes the steps that
+// Package order holds values until event time has reached them (docs/design/time.md), and executes the steps that
 // do little else: Sort and Deduplicate.
 package order
 

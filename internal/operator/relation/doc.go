@@ -1,4 +1,4 @@
-// Package relation executes the steps of package table (ADR 0085).
+// Package relation executes the steps of package table (docs/design/tables.md).
 //
 // A table is a bag of rows. It travels as changes: a row, a weight and a round. A round is one or
 // more whole transactions. Its stamp is a time, and a watermark of that time closes it.

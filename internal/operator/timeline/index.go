@@ -14,7 +14,7 @@ const Suffix = "." + mapName
 const mapName = "time-index"
 
 // An Index holds the ordered sets of one step in one task: queues by name, and two sets for each
-// key. They are in three maps (ADR 0071).
+// key. They are in three maps (docs/design/state.md).
 //
 // While the task's state is small and in memory, the maps are in a store that no snapshot holds,
 // and a restored step fills them by a scan. Then they move to the task's store, for good.
@@ -35,7 +35,7 @@ type Index struct {
 }
 
 // No field or method names the types of the maps. Each package that can reach an Index, as all do
-// that import stream, would compile their methods again (ADR 0048).
+// that import stream, would compile their methods again (docs/design/code.md).
 type maps struct {
 	heads *keyed.Map // of the queues
 	roots *keyed.Map // by key

@@ -1,4 +1,4 @@
-// Package watermark executes AssignTime: it decides when a watermark follows a value (ADR 0042).
+// Package watermark executes AssignTime: it decides when a watermark follows a value (docs/design/time.md).
 package watermark
 
 import (

@@ -1,4 +1,4 @@
-// Package inflight moves the tuples that wait for a parked operator through a savepoint (ADR 0080).
+// Package inflight moves the tuples that wait for a parked operator through a savepoint (docs/design/savepoints.md).
 //
 // The parked tasks write what they have received and not consumed, channel by channel. In the next
 // plan the *senders* read that, and emit it again before anything else. From there on these are

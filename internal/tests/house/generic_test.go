@@ -20,7 +20,8 @@ func TestFewInstantiations(t *testing.T) {
 		// "go tool nm" would ignore GOFLAGS, and so build the standard library once more.
 		symbols := must.Get(exec.CommandContext(t.Context(), "go", "run", "cmd/nm", all[len(all)-1].export).Output())
 		if n := len(instantiated.FindAll(symbols, -1)); n == 0 || n > most {
-			t.Errorf("%s compiles %d generic functions, want 1 to %d: give the new ones an untyped core (ADR 0048)", program, n, most)
+			t.Errorf("%s compiles %d generic functions, want 1 to %d: "+
+				"give the new ones an untyped core (docs/design/code.md)", program, n, most)
 		}
 	}
 }

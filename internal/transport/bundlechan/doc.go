@@ -1,5 +1,5 @@
 // Package bundlechan sends the frames and signals between two workers together, so that the number
-// of messages grows with the pairs of workers, and not with the channels (ADR 0074).
+// of messages grows with the pairs of workers, and not with the channels (docs/design/channels.md).
 //
 // A placement lists the tasks of each worker. A worker's first task lends its alias to the worker's
 // gate. A bundle is a message from gate to gate:

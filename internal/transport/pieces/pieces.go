@@ -1,4 +1,4 @@
-// Package pieces is the encoding of a message that is longer than a network carries (ADR 0076).
+// Package pieces is the encoding of a message that is longer than a network carries (docs/design/channels.md).
 // Numbers are little endian:
 //
 //	0  magic, 7 bytes     8  id of the message    20  offset

@@ -26,7 +26,7 @@
 // Some changes of the schema change rows without a word in the log. So the catalog is compared
 // with the position before each end of a round, and a table that differs is copied again.
 //
-// None of this can be repeated, so the source logs ahead (ADR 0081).
+// None of this can be repeated, so the source logs ahead (docs/design/sources.md).
 //
 // # Goroutines
 //

@@ -13,7 +13,7 @@ import (
 	"github.com/askback/askback/msgid"
 )
 
-// Operators in trouble are parked (ADR 0080) for a handover, or because a user asks about state that
+// Operators in trouble are parked (docs/design/savepoints.md) for a handover, or because a user asks about state that
 // they cannot show otherwise. In a topology that has failed or is stopped they stay so. Any other
 // one tries again when the handover has ended, or when nobody has asked for a while.
 
