@@ -15,6 +15,7 @@ type record struct {
 	killed   *Sample // the last one of a process that was killed
 	steady   *steady
 	fault    *injected // nil if it was not done
+	kills    []injected
 	detected []int64
 	regained []regained
 	end      *end
@@ -37,6 +38,8 @@ func (r *record) add(m *message) {
 		r.steady = m.Steady
 	case m.Fault != nil:
 		r.fault = m.Fault
+	case m.Kill != nil:
+		r.kills = append(r.kills, *m.Kill)
 	case m.Detected != nil:
 		r.detected = append(r.detected, m.Detected.At)
 	case m.Recovery != nil:
@@ -156,6 +159,7 @@ func (r *record) run(s *Spec) *report.Run {
 	}
 	if e := r.end; e != nil {
 		run.Memory, run.Cut, run.Error = e.Memory, e.Interrupted, e.Err
+		run.OnTime = e.OnTime
 		run.Outcome = &report.Outcome{
 			Expected: e.Verdict.Expected, Lost: e.Verdict.Lost, Duplicated: e.Verdict.Duplicated, Checked: e.Checked, Why: e.Unchecked,
 		}
@@ -164,6 +168,7 @@ func (r *record) run(s *Spec) *report.Run {
 		run.Recovery = r.recovery(s, until)
 	}
 	run.Series = r.series(until)
+	run.Kills = r.pauses()
 	if s.Kills > 0 {
 		for _, g := range r.regained {
 			run.Recoveries = append(run.Recoveries, report.Caught{Task: g.Task, Took: ms(g.Took), Missed: g.Missed, Replayed: g.Replayed})

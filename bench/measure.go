@@ -103,6 +103,12 @@ func (m *measurement) run(ctx context.Context, st strategy.Strategy) error {
 	if s.Transport != "" {
 		options = append(options, askback.WithTransport(s.Transport))
 	}
+	if s.MessageTimeout > 0 {
+		options = append(options, askback.WithMessageTimeout(s.MessageTimeout))
+	}
+	if s.Window > 0 {
+		options = append(options, askback.WithWindow(s.Window))
+	}
 	var group sync.WaitGroup
 	watched, over := context.WithCancel(ctx)
 	options = append(options, inject.Option[askback.Option](func(f *inject.Faults) {
@@ -205,6 +211,10 @@ func (m *measurement) inject(f Fault) {
 
 // killNext kills a task of Spec.Kills, when the one before it has caught up for a while.
 func (m *measurement) killNext(now time.Time) {
+	if m.spec.KillGap > 0 {
+		m.killOnSchedule(now)
+		return
+	}
 	m.mu.Lock()
 	ready := m.killed < m.spec.Kills && m.restored >= m.killed && now.Sub(m.quiet) > betweenKills
 	m.mu.Unlock()
@@ -303,6 +313,7 @@ func (m *measurement) end(ctx context.Context, r *askback.Report, err error) *en
 	e := &end{
 		Elapsed: r.Elapsed, Memory: max(m.memory, rig.Resident()),
 		Missed: total.Missed, Replayed: total.Replayed, Resent: total.Resent,
+		OnTime: m.shareOnTime(m.spec.Warmup),
 	}
 	switch cause := context.Cause(ctx); {
 	case errors.Is(cause, errNotEnded):

@@ -8,6 +8,7 @@ type message struct {
 	Sample   *Sample   `json:",omitempty"`
 	Steady   *steady   `json:",omitempty"`
 	Fault    *injected `json:",omitempty"`
+	Kill     *injected `json:",omitempty"` // one of those that Spec.KillGap schedules
 	Detected *detected `json:",omitempty"`
 	Recovery *regained `json:",omitempty"`
 	End      *end      `json:",omitempty"`
@@ -81,4 +82,6 @@ type end struct {
 	Missed      uint64 // tuples asked for
 	Replayed    uint64 // tuples received again for that
 	Resent      uint64 // tuples sent again by sources
+
+	OnTime *float64 // share of the results that met Spec.Deadline; nil without one
 }

@@ -36,6 +36,9 @@ type meter struct {
 	timing  sync.Mutex
 	window  *hdrhistogram.Histogram // since the last call of latencies, µs
 	overall *hdrhistogram.Histogram
+
+	deadline time.Duration // see Spec.Deadline
+	onTime   seenSet       // the timed numbers that have met it; guarded by timing
 }
 
 // timed is how many numbers a second are timed at the least, if there are as many.
@@ -46,13 +49,16 @@ func newMeter(spec *Spec, sources, sinks int, restores bool) *meter {
 	m := &meter{
 		rate: spec.Rate, restores: restores, resumed: spec.Resume != nil,
 		block: 1, sources: make([]emitted, sources),
-		window: newHistogram(), overall: newHistogram(),
+		window: newHistogram(), overall: newHistogram(), deadline: spec.Deadline,
 	}
 	if spec.Rate == 0 {
 		m.block = blockSize
 	}
 	for m.rate > 0 && m.rate/float64(m.block) > 2*timed {
 		m.block = max(64, 2*m.block)
+	}
+	if m.deadline > 0 {
+		m.block = max(m.block, deadlineBlock)
 	}
 	if m.blockMask = m.block - 1; m.rate == 0 || m.rate > 1e5 {
 		m.showMask = 63
@@ -74,6 +80,11 @@ func newHistogram() *hdrhistogram.Histogram {
 
 // total is how many numbers a paced run has.
 func (m *meter) total() int64 { return int64(m.stop.Sub(m.due).Seconds() * m.rate) }
+
+// dueAt returns when a number of a paced run is due.
+func (m *meter) dueAt(n int64) time.Time {
+	return m.due.Add(time.Duration(float64(n) / m.rate * float64(time.Second)))
+}
 
 // calls returns how many numbers the sources have emitted.
 func (m *meter) calls() (n int64) {
@@ -123,7 +134,7 @@ func (m *meter) thaw() {
 func (m *meter) record(n int64) {
 	var birth time.Time
 	if m.rate > 0 {
-		birth = m.due.Add(time.Duration(float64(n) / m.rate * float64(time.Second)))
+		birth = m.dueAt(n)
 	} else {
 		var ok bool
 		for i := range m.sources { // one of them has the block's birth
@@ -230,6 +241,7 @@ func (a *arrivals) arrive(n int64) {
 		a.show(a.distinct)
 	}
 	if a.m.sampled(n) {
+		a.m.checkDeadline(n)
 		a.m.record(n)
 	}
 }
@@ -254,6 +266,7 @@ func (a *arrivals) ticks(n int) {
 
 // time times a number that did not arrive by arrive. A number that a restored task receives again is not timed again.
 func (a *arrivals) time(n int64) {
+	a.m.checkDeadline(n)
 	if a.count >= a.distinct {
 		a.m.record(n)
 	}

@@ -26,10 +26,22 @@ type Spec struct {
 	Fault    Fault
 	Kills    int // bolts' tasks that are killed one after another, each when the last one has caught up
 
+	// KillGap, if set, makes the Kills follow the clock instead, and hit the sink's tasks in turn. The gaps between
+	// them grow from KillGap to twice that. The first gap includes the warm-up.
+	KillGap time.Duration
+	// Deadline is the greatest latency of a result that is on time. It needs a Rate. 0: that is not measured.
+	Deadline time.Duration
+	// MessageTimeout is how long acker waits before it emits a tuple again; 0: its default.
+	MessageTimeout time.Duration
+	// Window is how many bytes a task may queue for each channel; 0: the default.
+	Window int
+	// Shuffled puts the lines of the text into a random order, so that a steady rate of lines is one of words too.
+	Shuffled bool
+
 	Transport askback.Transport // "": memory
 
 	// TextLimit is how many bytes of text wordcount reads; 0: all of Go's own source. Small makes tables small. Both
-	// are for tests.
+	// are for short runs.
 	TextLimit int64
 	Small     bool
 
@@ -113,6 +125,8 @@ func (s *Spec) Check() error {
 		return fmt.Errorf("a duration of %v is too short to measure anything: want 100ms or more", s.Duration)
 	case s.Rate < 0:
 		return errors.New(`a rate below 0: want a number of tuples a second, or "max"`)
+	case s.Deadline > 0 && s.Rate == 0:
+		return errors.New("a deadline needs a rate: without one, no tuple is due at a certain time")
 	case s.Workload == "hops" && (s.Hops < 1 || s.Hops > 16):
 		return fmt.Errorf("a chain of %d hops: want 1 to 16", s.Hops)
 	case s.Fault.Kind != "" && s.Fault.At+s.Fault.For > s.Duration-s.Duration/10:

@@ -8,9 +8,11 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -86,6 +88,20 @@ func TextOf(data []byte) *Text {
 	t := &Text{data: make([]byte, 0, len(data)), ends: make([]uint32, 1, lines+1), upTo: make([]uint32, 0, lines)}
 	t.add(data)
 	return t
+}
+
+// shuffled returns a copy of the text with its lines in a random order. It first cuts up the few very long lines,
+// each of which would be a burst of thousands of words.
+func (t *Text) shuffled(seed uint64) *Text {
+	lines := make([][]byte, 0, t.Len())
+	for i := range t.Len() {
+		lines = slices.AppendSeq(lines, slices.Chunk(t.Line(i), 256))
+	}
+	mixed := &Text{data: make([]byte, 0, len(t.data)), ends: []uint32{0}}
+	for _, i := range rand.New(rand.NewPCG(seed, 3)).Perm(len(lines)) {
+		mixed.add(lines[i])
+	}
+	return mixed
 }
 
 // longest is where a line is left out: the runtime's own examples show how such lines are cut.

@@ -81,6 +81,9 @@ func wordJob(s *Spec, restores bool, sources int) (*wordCounter, *Text, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	if s.Shuffled {
+		text = text.shuffled(s.Seed)
+	}
 	j := &wordCounter{results: make([]map[string]int64, s.Parallel)}
 	j.job = &job{meter: newMeter(s, sources, s.Parallel, restores), sink: "count", topology: topology.New("wordcount")}
 	j.check = func(*Resume) (verdict, error) {

@@ -52,6 +52,7 @@ var printed = map[string]any{
 	"askback bench scores": bench.Scores{},  // likewise
 
 	"askback bench connectors": bench.Connectors{},
+	"askback bench strategies": bench.Strategies{},
 	"askback bench life":       bench.Life{},
 	"askback bench state":      bench.State{},
 	"askback bench jobs":       bench.Jobs{},

@@ -35,7 +35,10 @@ func Commands(roles ...*cobra.Command) []*cobra.Command {
 // prints that.
 func suites(page *rig.Page) *cobra.Command {
 	var all []*cobra.Command
-	for _, s := range []suite{new(compareSuite), new(scoresSuite), new(jobsSuite), new(connectorsSuite), new(lifeSuite), new(stateSuite), new(tablesSuite)} {
+	for _, s := range []suite{
+		new(compareSuite), new(strategiesSuite), new(scoresSuite), new(jobsSuite),
+		new(connectorsSuite), new(lifeSuite), new(stateSuite), new(tablesSuite),
+	} {
 		r := &runner{page: page}
 		c := s.command(r)
 		c.Args, c.Flags().SortFlags = cobra.NoArgs, false

@@ -42,7 +42,7 @@ func (f *compareSuite) command(r *runner) *cobra.Command {
 		Short: "Compare the recovery strategies, and the effect of a fault on each",
 		Long: `Bench runs one workload under each of several recovery strategies in turn, A B C A B C, on the same transport, and
 does the same fault to each. Every measurement has a process of its own. Afterwards the results are compared with
-those of a plain sequential program.
+those of a plain sequential program. For a first comparison that needs no flags, run "askback bench strategies".
 
 Workloads:
 ` + about.String() + `

@@ -1,8 +1,9 @@
 // Package bench is askback bench: one runner, and the suites that it runs. docs/benchmarks.md has
 // the method of each figure.
 //
-//   - A suite is a command: compare (askback bench itself), scores, jobs, connectors, life, state or
-//     tables. It has flags, a list of measurements, a list of targets, and its promised form of JSON.
+//   - A suite is a command: compare (askback bench itself), strategies, scores, jobs, connectors, life,
+//     state or tables. It has flags, a list of measurements, and its promised form of JSON. Most have a
+//     list of targets.
 //   - The runner takes a suite's measurements in rounds, saves the results after each, and prints
 //     them. A measurement that fails is not tried again, and does not stop the others.
 //   - A trial is one measurement under way. Its script reads as a test does: the first failure

@@ -1,10 +1,8 @@
 package bench
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
-	"html"
 	"io"
 	"math"
 	"slices"
@@ -61,12 +59,11 @@ func (r *State) curves() (all []curve) {
 }
 
 type chart struct {
-	bytes.Buffer
+	svg
 	x, y axis
 }
 
-// writeChart draws recovery time over state size, as SVG. It has a background, so that it can be read
-// on a dark page too.
+// writeChart draws recovery time over state size, as SVG.
 func (r *State) writeChart(w io.Writer) error {
 	c, curves := &chart{x: axis{7, 8, left, right}, y: axis{1, 3, bottom, top}}, r.curves()
 	for _, curve := range curves {
@@ -76,25 +73,14 @@ func (r *State) writeChart(w io.Writer) error {
 			c.y.include(m.recovery().High)
 		}
 	}
-	const title = "Time from a kill until the job has caught up"
-	c.add(`<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %[1]d %[2]d" role="img" font-family="Helvetica, Arial, sans-serif" font-size="13" fill="#333">`, width, height)
-	c.add(`<title>%s</title><rect width="100%%" height="100%%" fill="#fff"/>`, title)
-	c.add(`<text x="%d" y="30" font-size="17" font-weight="bold">%s</text>`, left, title)
+	c.begin(width, height, left, "Time from a kill until the job has caught up")
 	c.text(left, 52, "start", fmt.Sprintf("Median and range, at %s updates a second. %s, %s.",
 		numeral.Grouped(r.Settings.Rate), numeral.Plural(r.Machine.Cores, "core"), cmp.Or(r.Machine.CPU, r.Machine.Arch)))
 	c.grid()
 	for i, curve := range curves {
 		c.draw(curve, float64(top+10+24*i))
 	}
-	c.add(`</svg>`)
-	_, err := c.WriteTo(w)
-	return err
-}
-
-func (c *chart) add(format string, args ...any) { fmt.Fprintf(c, format+"\n", args...) }
-
-func (c *chart) text(x, y float64, anchor, text string) {
-	c.add(`<text x="%.1f" y="%.1f" text-anchor="%s">%s</text>`, x, y, anchor, html.EscapeString(text))
+	return c.end(w)
 }
 
 func (c *chart) grid() {

@@ -79,6 +79,19 @@ type Run struct {
 	Recoveries []Caught `json:"recoveries,omitempty"`
 	Outcome    *Outcome `json:"outcome,omitempty"` // nil if the run did not end
 	Series     []Point  `json:"series,omitempty"`
+
+	// Kills are those that followed a schedule; nil if there was none.
+	Kills []Kill `json:"kills,omitempty"`
+	// OnTime is the share of the due results that met their deadline, from 0 to 1; nil if there was no deadline.
+	OnTime *float64 `json:"on_time,omitempty"`
+}
+
+// A Kill is one of a run's repeated kills.
+type Kill struct {
+	At   float64 `json:"at_s"`
+	Task string  `json:"task"`
+	// Pause is the longest time for which a sink task then had no new result; nil if one had not resumed by the end.
+	Pause *float64 `json:"pause_ms,omitempty"`
 }
 
 // Latency is how old results were when they arrived, from the moment when their source should have emitted them, in

@@ -3,6 +3,7 @@ package report
 import (
 	"bytes"
 	"encoding/json"
+	"io"
 	"math"
 	"os"
 	"path/filepath"
@@ -160,6 +161,25 @@ svg.dispatchEvent(new PointerEvent("pointermove", {clientX: box.left + box.width
 	for _, want := range []string{"task killed", "backtrack ÷ none, throughput: 0.79", "and one task is killed", `data-drawn="6"`, "M words/s</td>", "(fault ", "4.5 s"} {
 		if !strings.Contains(dom, want) {
 			t.Errorf("the page as drawn lacks %q", want)
+		}
+	}
+}
+
+// A strategy or a peer that has not resumed is named as such, in the table and on the page.
+func TestNotResumed(t *testing.T) {
+	for _, system := range []string{"askback", "flink 2.3.0"} {
+		r := drawn()
+		r.Runs = []*Run{{System: system, Name: "slow", Repeat: 1, Throughput: 1e6, Recovery: &Recovery{At: 5}}}
+		for _, write := range []func(io.Writer) error{r.WriteTable, r.WriteHTML} {
+			var b strings.Builder
+			if err := write(&b); err != nil {
+				t.Fatal(err)
+			}
+			for _, want := range []string{"not by the end", "slow, run 1: had not resumed by the end, 5 s after"} {
+				if !strings.Contains(b.String(), want) {
+					t.Errorf("%q is not in\n%s", want, b.String())
+				}
+			}
 		}
 	}
 }

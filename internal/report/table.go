@@ -98,12 +98,18 @@ func (r *Report) faults(all []*Summary) [][]string {
 				}
 			}
 		}
+		if rec.Resumed == nil {
+			row[2] = "not by the end"
+		}
+		if rec.Regained == nil {
+			row[3] = "not by the end"
+		}
 		rows = append(rows, row)
 	}
 	return rows
 }
 
-// notes returns the errors of runs, and what the engine COSTs.
+// notes returns the errors of runs, the runs that did not resume, and what the engine COSTs.
 func (r *Report) notes() (lines []string) {
 	for _, run := range r.Runs {
 		switch {
@@ -112,11 +118,21 @@ func (r *Report) notes() (lines []string) {
 		case run.Outcome != nil && !run.Outcome.Checked:
 			lines = append(lines, fmt.Sprintf("%s, run %d: results were not checked: %s", run.Key(), run.Repeat, run.Outcome.Why))
 		}
+		if run.Recovery != nil && run.Recovery.Resumed == nil && run.Error == "" && !run.Cut {
+			lines = append(lines, r.notResumed(run))
+		}
 	}
 	if cost := r.cost(); cost != "" {
 		lines = append(lines, cost)
 	}
 	return lines
+}
+
+// notResumed explains why a run has no recovery time.
+func (r *Report) notResumed(run *Run) string {
+	left := r.Settings.Duration - r.Settings.FaultAt - r.Settings.FaultFor
+	return fmt.Sprintf("%s, run %d: had not resumed by the end, %.3g s after the fault; try a longer --duration",
+		run.Key(), run.Repeat, left)
 }
 
 // summary returns the medians of a strategy; they are zero if it has no run.
