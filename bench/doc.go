@@ -15,6 +15,7 @@
 //   - Results are counted outside of the topology, each once: repetitions of a restored task are not new. A strategy
 //     that restores its bolts is judged by their state, any other by what has arrived.
 //   - Results are sampled every 10 ms. A time to recover below that is reported as measured, and means "at once".
+//   - Under a deadline, the share of results on time is that of all timed tuples that were due, lost ones included.
 //   - Word counts are compared key by key. Tuples of other workloads are numbered, and a sum over a scattered form
 //     of the numbers shows whether each has been counted once.
 //   - When a process is killed whose strategy restores nothing, its sources go on where they were at the last

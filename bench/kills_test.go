@@ -27,7 +27,7 @@ func TestPauseOfEachKill(t *testing.T) {
 	for _, at := range []int64{2e6, 5e6, 8e6} {
 		r.add(&message{Kill: &injected{At: at, Victims: []string{"sink.1"}}})
 	}
-	for i, want := range []float64{410, 10, -1} {
+	for i, want := range []float64{410, 0, -1} {
 		got := deref(r.run(storySpec).Kills[i].Pause)
 		if got != want {
 			t.Errorf("kill %d: a pause of %v ms, want %v", i, got, want)

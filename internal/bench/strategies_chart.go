@@ -107,7 +107,8 @@ func (s *Strategies) writeChart(w io.Writer) error {
 		x := float64(panelsLeft + column*columnStep)
 		c.add(heading, x, panelsTop-34.0, "#333", "Tuples "+transportText[transport])
 		for i, strategy := range comparedStrategies {
-			drawPanel(&c, x, float64(panelsTop+i*rowStep), strategyLooks[strategy].colour, s.killed(strategy, transport))
+			y := float64(panelsTop + i*rowStep)
+			drawPanel(&c, x, y, strategyLooks[strategy].colour, s.killed(strategy, transport))
 		}
 		for i, label := range []string{"kill", "0.25 s", "0.5 s", "0.75 s", "1 s"} {
 			c.text(x+barWidth*(barsBefore+0.25*float64(i)/barSeconds), axisY, "middle", label)
