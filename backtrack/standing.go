@@ -2,6 +2,7 @@ package backtrack
 
 import (
 	"fmt"
+
 	"github.com/askback/askback/internal/recovery/bugs"
 )
 

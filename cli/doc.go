@@ -22,8 +22,9 @@
 //		}.Main()
 //	}
 //
-// Every program has the flags of package cli beside its own, such as --plan, --dir and --kill; --help lists both. Flags
-// begin with one dash or with two, and stand before, between or behind arguments; "--" ends them.
+// Every program has the flags of package cli beside its own, such as --plan, --dir and --kill. --help lists its own
+// and the common ones, and --help-all the advanced ones too.
+// Flags begin with one dash or with two, and stand before, between or behind arguments; "--" ends them.
 //
 // # What reaches workers
 //

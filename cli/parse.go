@@ -27,7 +27,7 @@ type line struct {
 
 	server, dir, strategy, durability, transport, http, replay, taskLog string
 	creds, ca, domain                                                   string
-	keep, json, plan, dot, version, drain, park                         bool
+	keep, json, plan, dot, version, helpAll, drain, park                bool
 	kills                                                               int
 	seed                                                                uint64
 	env                                                                 environment
@@ -57,6 +57,7 @@ func (l *line) later() *flag.FlagSet {
 	f.StringVar(&l.domain, "domain", "", "with --server, the `name` of the JetStream domain that keeps the log, such as the hub's behind a leaf node (default: the server's own)")
 	f.StringVar(&l.stateDir, "state-dir", "", "`directory` for the local files of state on disk (default: in --dir, else a temporary one)")
 	f.Var(&l.maxRecord, "max-record", "the longest record that a source accepts, in `bytes` such as 512KiB, up to 64MiB; also in workers (default 32MiB, unless the program chooses another)")
+	f.BoolVar(&l.helpAll, helpAll, false, "print the help with all flags, and do not run")
 	l.state.declare(f)
 	l.service.declare(f)
 	return f
@@ -89,9 +90,9 @@ func (l *line) ours() *flag.FlagSet {
 	f.StringVar(&l.http, "http", "", "`address` on loopback, such as 127.0.0.1:8080, that shows the run in a browser, and answers /readyz with its problems, /metrics for Prometheus, and /livez")
 	f.StringVar(&l.replay, "replay", "", "execute one `task` again, such as count.1, as it was in the run whose log is in --dir: for a debugger")
 	f.StringVar(&l.taskLog, "task-log", "", "with --replay, a `file` that \"askback replay\" has written, instead of --dir: for a topology of a cluster")
-	f.BoolVar(&l.json, "json", false, "end with one line of JSON; the story goes to standard error")
+	f.BoolVar(&l.json, "json", false, "end with one line of JSON; progress goes to standard error")
 	f.BoolVar(&l.plan, "plan", false, "print the plan, and do not run")
-	f.BoolVar(&l.dot, "dot", false, "print the plan as a Graphviz graph, and do not run")
+	f.BoolVar(&l.dot, "dot", false, "print the plan as a Graphviz graph, for \"dot -Tsvg\", and do not run")
 	return f
 }
 
@@ -111,7 +112,7 @@ func (p *Program) own() *flag.FlagSet {
 	return f
 }
 
-// parse reads a command line. It returns flag.ErrHelp if that asks for help.
+// parse reads a command line. It returns flag.ErrHelp or errHelpAll if that asks for help.
 func (p *Program) parse(args []string) (*line, error) {
 	l, err := p.parseOnce(args)
 	if err == nil {
@@ -146,6 +147,9 @@ func (p *Program) parseOnce(args []string) (*line, error) {
 	var err error
 	if l.args, err = read(args, l.withLater(ours, own), own); err != nil {
 		return nil, err
+	}
+	if l.helpAll {
+		return nil, errHelpAll
 	}
 	ours.Visit(func(f *flag.Flag) { l.given[f.Name] = true })
 	if len(l.args) > 0 && p.Args == "" {

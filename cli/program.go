@@ -100,7 +100,9 @@ func (p *Program) dispatch(ctx context.Context, args []string, out, complaints i
 	l, err := p.parse(args)
 	switch {
 	case errors.Is(err, flag.ErrHelp):
-		return p.help(out)
+		return p.help(out, false)
+	case errors.Is(err, errHelpAll):
+		return p.help(out, true)
 	case err != nil:
 		return err
 	case inCluster:

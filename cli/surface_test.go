@@ -14,7 +14,7 @@ import (
 	"github.com/askback/askback/topology"
 )
 
-var _ = flag.Bool("update", false, "add new lines to testdata/surface.list")
+var update = flag.Bool("update", false, "add new lines to testdata/surface.list, and write docs/flags.md")
 
 // A program of release 0.1 may have a flag of any name that 0.1 did not take, and must still start.
 func TestLaterFlagsGiveWay(t *testing.T) {
@@ -33,7 +33,7 @@ func TestLaterFlagsGiveWay(t *testing.T) {
 			t.Errorf("a program's own --%s counts as ours too", f.Name)
 		}
 		var help strings.Builder
-		if err := p.help(&help); err != nil || strings.Count(help.String(), "\n  --"+f.Name+" ") != 1 {
+		if err := p.help(&help, true); err != nil || strings.Count(help.String(), "\n  --"+f.Name+" ") != 1 {
 			t.Errorf("the help of a program with its own --%s does not list it once: %v\n%s", f.Name, err, &help)
 		}
 	})

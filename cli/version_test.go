@@ -31,7 +31,7 @@ func TestVersion(t *testing.T) {
 	if p.main(t.Context(), []string{"--version", "7"}, &out, io.Discard); own != "7" || !built || out.Len() > 0 {
 		t.Errorf("own flag %q, built %v, output %q", own, built, &out)
 	}
-	if p.main(t.Context(), []string{"--help"}, &out, io.Discard); strings.Count(out.String(), "--version") != 1 {
+	if p.main(t.Context(), []string{"--help-all"}, &out, io.Discard); strings.Count(out.String(), "--version") != 1 {
 		t.Errorf("help:\n%s", &out)
 	}
 }
