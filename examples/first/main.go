@@ -1,4 +1,4 @@
-// First is the README's topology: it counts the words of the .go files below the current directory, and writes the
+// First is a job of typed steps: it counts the words of the .go files below the current directory, and writes the
 // counts to words.txt, each word once.
 package main
 

@@ -5,5 +5,5 @@
 // or in an Example with an Output, and copy it to the page. All pages share this one package,
 // because linking a program takes seconds.
 //
-// Two pages are system tests: TestTutorial and TestLife type their commands into a shell.
+// Some guides are system tests: TestTutorial, TestLife and TestStorm type their commands into a shell.
 package manual

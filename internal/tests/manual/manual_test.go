@@ -14,10 +14,10 @@ import (
 const root = "../../.."
 
 // pages are the patterns, below docs/, of the pages whose Go blocks are checked.
-var pages = []string{
-	"concepts.md", "state.md", "errors.md", "testing.md", "time.md", "values.md", "lookup.md", "tables.md",
-	"connect/*.md",
-}
+var pages = []string{"state.md", "errors.md", "time.md", "values.md", "guides/*.md", "connect/*.md"}
+
+// typedPages have whole programs, which the tests that type these pages build and run.
+var typedPages = []string{"tutorial.md", "life.md"}
 
 func TestGoBlocks(t *testing.T) {
 	var sources []string
@@ -26,6 +26,9 @@ func TestGoBlocks(t *testing.T) {
 	}
 	for _, pattern := range pages {
 		for _, page := range glob(t, root, "docs", pattern) {
+			if slices.Contains(typedPages, filepath.Base(page)) {
+				continue
+			}
 			for _, b := range blocks(read(t, page)) {
 				code := squeeze(b.text)
 				has := func(source string) bool { return strings.Contains(source, code) }

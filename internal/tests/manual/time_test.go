@@ -3,7 +3,7 @@ package manual_test
 import (
 	"testing"
 	"time"
-	_ "time/tzdata" // the quick suite needs nothing of the machine
+	_ "time/tzdata" // the unit suite needs nothing of the machine
 
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/stream"
