@@ -1,7 +1,8 @@
 // Package suite divides the tests into two suites.
 //
-// The quick suite is "go test ./...". It needs only Go, and its verdict does not depend on the
+// The unit suite is "go test ./...". It needs only Go, and its verdict does not depend on the
 // machine: pure machines, simulators, and servers within the test's process.
+// The README's quick suite is a part of it.
 //
 // The system suite is "go run ./internal/tools/check -only system". Its tests start processes, or need
 // root, PostgreSQL, a browser, Prometheus or Java. Such a test begins with one line:
@@ -32,7 +33,7 @@ const (
 	OutOfTimeKey = "out-of-time"
 )
 
-// System declares a system test, and skips it in the quick suite. The call must be the first
+// System declares a system test, and skips it in the unit suite. The call must be the first
 // statement of a top-level test, where the check looks for it.
 func System(t *testing.T) {
 	t.Helper()
@@ -41,7 +42,7 @@ func System(t *testing.T) {
 	}
 }
 
-// Uses fails a test of the quick suite that is about to use something of the machine. Test kits
+// Uses fails a test of the unit suite that is about to use something of the machine. Test kits
 // call it. Benchmarks belong to neither suite, and pass.
 func Uses(t testing.TB, what string) {
 	t.Helper()

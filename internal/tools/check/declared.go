@@ -43,7 +43,7 @@ func findTests(root string) (declared, error) {
 }
 
 // read adds the tests of one file. It rejects a call of suite.System in any other place than the
-// first statement of a test: the quick suite would skip that test, and the system suite miss it.
+// first statement of a test: the unit suite would skip that test, and the system suite miss it.
 func (d declared) read(dir, path string) (err error) {
 	files := token.NewFileSet()
 	file, err := parser.ParseFile(files, path, nil, parser.SkipObjectResolution)

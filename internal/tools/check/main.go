@@ -1,7 +1,7 @@
 // Check runs everything that a change must pass, step by step, and stops at the first that fails:
 //
 //	go run ./internal/tools/check               all of it
-//	go run ./internal/tools/check -quick        format, vet, lint, and a sample of the quick suite
+//	go run ./internal/tools/check -quick        format, vet, lint, and a sample of the unit suite
 //	go run ./internal/tools/check -only system  the system suite (see package suite)
 //	go run ./internal/tools/check -skip race,fuzz
 //	go run ./internal/tools/check -nightly      both suites at full length and with the race detector, 50,000 schedules of each simulator: hours
@@ -69,6 +69,10 @@ var (
 	fuzzFlags = []string{"-gcflags=" + ourPackages + "=-dwarf=false -d=libfuzzer -N -l"}
 )
 
+// quickSuite is the README's test command.
+const quickSuite = "go test -tags quick " +
+	"./internal/sim/... ./stream ./internal/tests/tables ./backtrack ./examples/storm"
+
 func steps(quick bool) []step {
 	full := []string{nightly.FullVariable + "=1"}
 	test := step{name: "test", args: []string{"go", "test", "-vet=off", "./..."}}
@@ -86,6 +90,7 @@ func steps(quick bool) []step {
 		{name: "portable", slow: true, do: portable},
 		{name: "notice", args: []string{"go", "run", "./internal/tools/notices", "-check"}},
 		{name: "vuln", slow: true, needs: vulnerabilities, args: tool("govulncheck", "-db", database(), "./...")},
+		{name: "readme", slow: true, args: strings.Fields(quickSuite), env: []string{nightly.FullVariable + "="}},
 		test,
 		{name: "system", slow: true, do: system.run},
 		{name: "instrument", slow: true, needs: compiler, args: slices.Concat(compile("-test"), raceFlags, raced)},

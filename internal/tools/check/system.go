@@ -108,7 +108,7 @@ func (r *testRun) runPackage(ctx context.Context, dir string, system []string, a
 	switch {
 	case err != nil || len(o.late) == 0:
 	case slices.ContainsFunc(o.late, func(test string) bool { return !slices.Contains(system, test) }):
-		err = errors.New("a test of the quick suite ran out of time")
+		err = errors.New("a test of the unit suite ran out of time")
 	default:
 		first := o
 		o, err = r.goTest(ctx, dir, first.late, "1")
