@@ -257,13 +257,18 @@ func TestReadme(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	program, err := os.ReadFile("examples/first/main.go")
+	program, err := os.ReadFile("examples/storm/main.go")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, body, _ := strings.Cut(string(program), "package main\n")
-	if !strings.Contains(string(page), "```go\npackage main\n"+body+"```") {
-		t.Error("the program in README.md is not that of examples/first/main.go")
+	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(string(page), -1)
+	if len(blocks) == 0 {
+		t.Error("README.md shows no code")
+	}
+	for _, block := range blocks {
+		if !strings.Contains(string(program), block[1]) {
+			t.Errorf("this code of README.md is not in examples/storm/main.go:\n%s", block[1])
+		}
 	}
 }
 

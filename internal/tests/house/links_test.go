@@ -35,6 +35,11 @@ func TestLinks(t *testing.T) {
 		t.Fatal("no link was found in README.md")
 	}
 	for path, page := range pages {
+		name, inManual := strings.CutPrefix(filepath.ToSlash(path), "docs/")
+		needsEntry := inManual && name != "README.md" && !strings.HasPrefix(name, "design/")
+		if needsEntry && !slices.Contains(pages[filepath.Join("docs", "README.md")].links, name) {
+			t.Errorf("docs/README.md does not list %s", name)
+		}
 		for _, link := range page.links {
 			if err := follow(pages, path, link); err != nil {
 				t.Errorf("%s: link to %s: %v", path, link, err)
