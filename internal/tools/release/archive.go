@@ -45,11 +45,15 @@ func archive(name string, at time.Time, content map[string]string) ([]byte, erro
 			if err != nil {
 				return err
 			}
+			packed := path.Join(as, filepath.ToSlash(below))
+			if path.Ext(packed) == ".md" {
+				text = []byte(withoutSourceLinks(packed, string(text), content))
+			}
 			mode := int64(0o644)
 			if info.Mode()&0o100 != 0 {
 				mode = 0o755
 			}
-			head := tar.Header{Name: path.Join(name, as, filepath.ToSlash(below)), Mode: mode, Size: int64(len(text)), ModTime: at, Format: tar.FormatUSTAR}
+			head := tar.Header{Name: path.Join(name, packed), Mode: mode, Size: int64(len(text)), ModTime: at, Format: tar.FormatUSTAR}
 			if err := out.WriteHeader(&head); err != nil {
 				return err
 			}

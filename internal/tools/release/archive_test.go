@@ -55,27 +55,46 @@ func TestArchive(t *testing.T) {
 	}
 }
 
-// An archive contains the README, and each page and picture that the README links to.
-func TestReadmeInArchive(t *testing.T) {
+// Each link of each page in an archive leads to a file in that archive.
+func TestLinksInArchive(t *testing.T) {
 	t.Chdir("../../..")
 	packed := must.Get(archive("x", time.Unix(1_700_000_000, 0), fromCheckout()))
 	has := map[string]bool{}
+	pages := map[string]string{}
 	for files := tar.NewReader(must.Get(gzip.NewReader(bytes.NewReader(packed)))); ; {
 		h, err := files.Next()
 		if errors.Is(err, io.EOF) {
 			break
 		}
 		must.Do(t, err)
-		has[h.Name], has[path.Dir(h.Name)] = true, true
-	}
-	if !has["x/README.md"] {
-		t.Fatal("the archive lacks README.md")
-	}
-	localLink := regexp.MustCompile(`\]\(([\w./-]+)[)#]`)
-	for _, link := range localLink.FindAllSubmatch(must.Get(os.ReadFile("README.md")), -1) {
-		if !has[path.Join("x", string(link[1]))] {
-			t.Errorf("README.md links to %s, which the archive lacks", link[1])
+		for name := h.Name; name != "."; name = path.Dir(name) {
+			has[name] = true
 		}
+		if path.Ext(h.Name) == ".md" {
+			pages[h.Name] = string(must.Get(io.ReadAll(files)))
+		}
+	}
+	if !strings.Contains(pages["x/README.md"], "](docs/README.md)") {
+		t.Fatal("the archive lacks a README.md that links to the manual")
+	}
+	code := regexp.MustCompile("(?s)```.*?```|`[^`\n]*`")
+	localLink := regexp.MustCompile(`\]\(([\w./-]+)[)#]`)
+	for name, page := range pages {
+		for _, link := range localLink.FindAllStringSubmatch(code.ReplaceAllString(page, ""), -1) {
+			if !has[path.Join(path.Dir(name), link[1])] {
+				t.Errorf("%s links to %s, which the archive lacks", name, link[1])
+			}
+		}
+	}
+}
+
+func TestWithoutSourceLinks(t *testing.T) {
+	const kept = "[a](b.md#c) [d](#e) [f](https://example.org/g) `h[T](../x)`\n```go\ni[T](../y)\n```\n"
+	const page = kept + "[the `Set[T]`\ntype](../msgid/set.go), [`bolt`](../bolt)"
+	const want = kept + "the `Set[T]`\ntype (`msgid/set.go` in the source), `bolt`"
+	got := withoutSourceLinks("docs/a.md", page, fromCheckout())
+	if got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }
 
