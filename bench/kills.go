@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"math"
 	"time"
 
 	"github.com/askback/askback/internal/report"
@@ -44,10 +45,16 @@ func (r *record) pauses() (kills []report.Kill) {
 // if a task had not resumed by the end of the run.
 func (r *record) pauseAfter(kill int64) *float64 {
 	unended := r.last().At + 1
+	// On a busy machine, the last sample before the kill can be much older than sampleEvery.
+	from := kill
+	earlier := r.between(math.MinInt64, kill+1)
+	if len(earlier) > 0 {
+		from = earlier[len(earlier)-1].At
+	}
 	var longest float64
 	for i := range r.last().Sinks {
 		results := func(s *Sample) int64 { return s.Sinks[i] }
-		begin, end := r.pause(kill-sampleEvery.Microseconds(), kill+atOnce, unended, results)
+		begin, end := r.pause(from, kill+atOnce, unended, results)
 		if end == unended {
 			return nil
 		}

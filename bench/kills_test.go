@@ -15,6 +15,14 @@ func TestKillsAreSpreadOverTheCheckpointInterval(t *testing.T) {
 	}
 }
 
+func TestPauseIncludesAGapInTheSamples(t *testing.T) {
+	r := &record{samples: []*Sample{{At: 950_000, Sinks: []int64{1}}, {At: 1_500_000, Sinks: []int64{2}}}}
+	got := deref(r.pauseAfter(1_000_000))
+	if got != 500 {
+		t.Errorf("a pause of %v ms, want 500", got)
+	}
+}
+
 // One sink task stops for 400 ms at the first kill, not at all at the second, and for good at the third.
 func TestPauseOfEachKill(t *testing.T) {
 	rate := func(sink int, t int64) float64 {
@@ -27,7 +35,7 @@ func TestPauseOfEachKill(t *testing.T) {
 	for _, at := range []int64{2e6, 5e6, 8e6} {
 		r.add(&message{Kill: &injected{At: at, Victims: []string{"sink.1"}}})
 	}
-	for i, want := range []float64{410, 0, -1} {
+	for i, want := range []float64{410, 10, -1} {
 		got := deref(r.run(storySpec).Kills[i].Pause)
 		if got != want {
 			t.Errorf("kill %d: a pause of %v ms, want %v", i, got, want)

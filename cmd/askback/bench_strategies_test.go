@@ -21,11 +21,15 @@ func TestBenchStrategies(t *testing.T) {
 	if err != nil {
 		t.Fatal(err, progress)
 	}
+	t.Log(progress)
 	var r bench.Strategies
 	if err := json.Unmarshal([]byte(out), &r); err != nil || len(r.Rows) != 8 {
 		t.Fatalf("want 8 rows: %v\n%s", err, out)
 	}
 	for _, row := range r.Rows {
+		if row.Killed == nil || len(row.Killed.Kills) != r.Settings.Kills {
+			t.Fatalf("%s, %s: want %d kills: %+v", row.Strategy, row.Transport, r.Settings.Kills, row.Killed)
+		}
 		counts := row.Killed.Outcome
 		lost := counts.Lost > 0 && row.Strategy != "acker"
 		repeated := counts.Duplicated > 0 && row.Guarantee == "exactly once"

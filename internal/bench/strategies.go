@@ -19,6 +19,17 @@ var (
 	comparedTransports = []askback.Transport{askback.Memory, askback.NATS}
 )
 
+// These limits let --quick succeed on a machine that is busy, or that stalls.
+const (
+	// quickLoad is the highest load, in words a second. A short run can overestimate the throughput, and acker may
+	// never clear a backlog that takes longer than its timeout.
+	quickLoad = 10_000
+	// quickPatience is the duration from which a starved run is no longer repeated.
+	quickPatience = 20 * time.Second
+	// leastThroughput is the words a second below which a run at full speed is starved.
+	leastThroughput = 100
+)
+
 // A strategiesSuite is askback bench strategies. It runs the word count twice for each strategy and transport: at
 // full speed, and then at a steady load under repeated kills.
 type strategiesSuite struct {
@@ -138,7 +149,7 @@ func (f *strategiesSuite) measureThroughput(t *trial, strategy string, transport
 		spec.Window = 32 << 10
 	}
 	spec.Transport = transport
-	run := f.runOnce(t, strategy, spec)
+	run := f.completeRun(t, strategy, spec)
 	f.Rows = append(f.Rows, &strategyRow{
 		Strategy: strategy, Transport: transport, Guarantee: run.Guarantee, Throughput: run.Throughput,
 	})
@@ -151,9 +162,9 @@ func (f *strategiesSuite) measureKills(t *trial, strategy string, transport askb
 	spec := f.underKills
 	spec.Transport = transport
 	spec.Rate = load / f.wordsPerLine
-	run := f.runOnce(t, strategy, spec)
+	run := f.completeRun(t, strategy, spec)
 	t.expect(run.Outcome.Checked, "the counts were not checked: %s", run.Outcome.Why)
-	t.expect(len(run.Kills) > 0, "the run ended before a task could be killed")
+	t.expect(len(run.Kills) == spec.Kills, "the run ended after %d of %d kills", len(run.Kills), spec.Kills)
 	row.Killed = &killedRun{
 		Load: load, Kills: run.Kills, OnTime: *run.OnTime, Outcome: *run.Outcome, Series: run.Series,
 	}
@@ -171,25 +182,53 @@ func (s *Strategies) loadOf(row *strategyRow) float64 {
 			least = min(least, other.Throughput)
 		}
 	}
+	if s.Settings.Quick {
+		return min(least/2, quickLoad)
+	}
 	return least / 2
 }
 
-// runOnce makes one run and shows its progress.
-func (f *strategiesSuite) runOnce(t *trial, strategy string, spec workloads.Spec) *report.Run {
+// completeRun returns a run that has counted words. With --quick, it doubles the duration while the run is starved.
+func (f *strategiesSuite) completeRun(t *trial, strategy string, spec workloads.Spec) *report.Run {
 	f.started++
+	name := fmt.Sprintf("%2d/%d  %-33s", f.started, 2*len(comparedStrategies)*len(comparedTransports), t.name)
+	run := runStrategy(t, name, strategy, spec)
+	for f.Settings.Quick && starved(run, spec) && spec.Duration < quickPatience {
+		spec.Duration *= 2
+		fmt.Fprintf(t.progress, "%s too short; repeating it for %v\n", name, spec.Duration)
+		run = runStrategy(t, name, strategy, spec)
+	}
+	t.expect(run.Error == "", "%s", run.Error)
+	t.expect(run.Throughput > 0, "no word was counted")
+	fmt.Fprintf(t.progress, "%s %s words/s\n", name, report.Count(run.Throughput))
+	return run
+}
+
+// starved reports whether a run's time was up before it had counted words and made all its kills. A run that failed
+// or broke its guarantee is never starved, so that repeating it cannot hide a bug.
+func starved(run *report.Run, spec workloads.Spec) bool {
+	counts := run.Outcome
+	switch {
+	case counts == nil || !counts.Checked:
+		return false
+	case counts.Lost > 0 && run.Name != "acker", counts.Duplicated > 0 && run.Guarantee == "exactly once":
+		return false
+	case spec.Rate == 0:
+		return run.Throughput < leastThroughput
+	}
+	return run.Throughput == 0 || len(run.Kills) < spec.Kills
+}
+
+// runStrategy makes one run, and shows its progress under a name.
+func runStrategy(t *trial, name, strategy string, spec workloads.Spec) *report.Run {
 	shown := newTicker(t.progress, spec)
-	shown.name = fmt.Sprintf("%2d/%d  %-33s", f.started, 2*len(comparedStrategies)*len(comparedTransports), t.name)
+	shown.name = name
 	c := t.comparison(spec, shown, strategy)
 	c.OnStart = func(string, int) { shown.show("%s preparing", shown.name) }
 	result, err := c.Run(t.ctx)
 	shown.show("")
 	t.check(err)
-
-	run := result.Runs[0]
-	t.expect(run.Error == "", "%s", run.Error)
-	t.expect(run.Throughput > 0, "no word was counted")
-	fmt.Fprintf(t.progress, "%s %s words/s\n", shown.name, report.Count(run.Throughput))
-	return run
+	return result.Runs[0]
 }
 
 func (f *strategiesSuite) encode(w io.Writer) error { return rig.Encode(w, f.Strategies) }

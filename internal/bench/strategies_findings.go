@@ -47,7 +47,7 @@ func (s *Strategies) killsFinding(transport askback.Transport) string {
 		if k.longest().Pause == nil {
 			return "had not resumed by the end"
 		}
-		return "resumed in " + pauseText(k.median())
+		return "resumed in a median of " + pauseText(k.median())
 	}
 	ours := s.killed("backtrack", transport)
 	barrier := s.killed("barrier", transport)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/askback/askback"
+	workloads "github.com/askback/askback/bench"
 	"github.com/askback/askback/internal/bench/rig"
 	"github.com/askback/askback/internal/report"
 )
@@ -34,7 +35,7 @@ func TestStrategiesOutputFollowsTheFigures(t *testing.T) {
 		want, not string
 	}{
 		{func(*Strategies) {}, "200 times the throughput of ack", "beaten"},
-		{func(*Strategies) {}, "it resumed in 40 ms, and 99.9% of its results", "tuples over NATS"},
+		{func(*Strategies) {}, "it resumed in a median of 40 ms, and 99.9% of its results", "tuples over NATS"},
 		{func(*Strategies) {}, "ack, acker, barrier and backtrack were exact", "empty counts"},
 		{func(*Strategies) {}, "▄|·▁█·", "Other programs"},
 		{func(s *Strategies) { s.Rows[barrier].Throughput = 9e6 }, "barrier had more throughput", "No strategy"},
@@ -64,6 +65,36 @@ func TestStrategiesOutputFollowsTheFigures(t *testing.T) {
 		}
 		if err := xml.Unmarshal(picture.Bytes(), new(struct{})); err != nil {
 			t.Errorf("%s: the picture is not XML: %v", c.want, err)
+		}
+	}
+}
+
+func TestOnlyStarvedRunsAreRepeated(t *testing.T) {
+	fullSpeed := workloads.Spec{}
+	underKills := workloads.Spec{Rate: 1000, Kills: 2}
+	exact := &report.Outcome{Checked: true}
+	lost := &report.Outcome{Checked: true, Lost: 1}
+	twice := &report.Outcome{Checked: true, Duplicated: 1}
+	kills := make([]report.Kill, 2)
+	for name, c := range map[string]struct {
+		spec workloads.Spec
+		run  report.Run
+		want bool
+	}{
+		"fast":          {fullSpeed, report.Run{Outcome: exact, Throughput: 1e4}, false},
+		"stalled":       {fullSpeed, report.Run{Outcome: exact, Throughput: 2}, true},
+		"crashed":       {fullSpeed, report.Run{}, false},
+		"failed":        {fullSpeed, report.Run{Outcome: &report.Outcome{}}, false},
+		"all kills":     {underKills, report.Run{Outcome: exact, Throughput: 50, Kills: kills}, false},
+		"one kill":      {underKills, report.Run{Outcome: exact, Throughput: 50, Kills: kills[:1]}, true},
+		"no word":       {underKills, report.Run{Outcome: exact, Kills: kills}, true},
+		"acker lost":    {underKills, report.Run{Outcome: lost, Name: "acker"}, true},
+		"barrier lost":  {underKills, report.Run{Outcome: lost, Name: "barrier"}, false},
+		"counted twice": {underKills, report.Run{Outcome: twice, Guarantee: "exactly once"}, false},
+	} {
+		got := starved(&c.run, c.spec)
+		if got != c.want {
+			t.Errorf("%s: starved is %v, want %v", name, got, c.want)
 		}
 	}
 }
