@@ -20,6 +20,11 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	_, err := os.Stat("testdata")
+	if err != nil && os.Getenv("CI") == "" {
+		fmt.Println("NOT RUN: these tests need the fixtures, which only a git clone has")
+		return
+	}
 	debug.SetGCPercent(400) // hundreds of short runs, each with servers of its own
 	m.Run()
 	for _, b := range builds {
@@ -33,7 +38,7 @@ func TestMain(m *testing.M) {
 }
 
 // builds are shared by all tests, which must not write to their directories.
-var builds = map[string]*build{"present": {}, release01: {}, release02: {}}
+var builds = map[string]*build{"present": {}, release01: {}, release02: {}, release03: {}}
 
 // A build is a directory of programs that lasts as long as this process.
 type build struct {
@@ -96,8 +101,20 @@ func removeTools(t *testing.T, tree string) {
 			must.Do(t, os.Remove(path))
 		}
 	}
-	main, tools := filepath.Join(dir, "main.go"), regexp.MustCompile(`simCommand.*(manualsCommand)`)
-	must.Do(t, os.WriteFile(main, tools.ReplaceAll(must.Get(os.ReadFile(main)), []byte("$1")), 0o644))
+	// Up to 0.2, one line of main.go adds both commands. From 0.3 on, system_unix.go adds bench.
+	replaceIn(t, filepath.Join(dir, "main.go"), `simCommand.*(manualsCommand)|simCommand\(\),`, "$1")
+	unix := filepath.Join(dir, "system_unix.go")
+	if _, err := os.Stat(unix); err == nil {
+		replaceIn(t, unix, `bench\.Commands.*`, "nil")
+		replaceIn(t, unix, `".*/internal/(bench|cluster/daemon)"`, "")
+	}
+}
+
+// replaceIn replaces each match of a pattern in a file.
+func replaceIn(t *testing.T, path, pattern, replacement string) {
+	text := must.Get(os.ReadFile(path))
+	text = regexp.MustCompile(pattern).ReplaceAll(text, []byte(replacement))
+	must.Do(t, os.WriteFile(path, text, 0o644))
 }
 
 // buildCommit builds the programs of a commit as its users do. It returns their directory, and the

@@ -110,6 +110,9 @@ func TestRescaleFormat1(t *testing.T) { rescale(t, 1, "-backtrack") }
 // What release 0.2 has drained does so at once.
 func TestRescaleFormat6(t *testing.T) { rescale(t, 6, savedSuffix) }
 
+// So does what release 0.3 has drained.
+func TestRescaleFormat7(t *testing.T) { rescale(t, 7, savedSuffix) }
+
 func rescale(t *testing.T, format int, suffix string) {
 	for shape, steps := range map[string]map[string]int{
 		"windows": {"tumbling": 3, "hopping": 2, "sessions": 3, "revised": 2, "greatest": 3, "combined": 2},

@@ -28,7 +28,7 @@ func TestReleases(t *testing.T) {
 		write(t, filepath.Join("testdata", *record+".txt"), describe(public))
 	}
 	files, err := filepath.Glob("testdata/*.txt")
-	for _, release := range []string{"0.1", "0.2"} {
+	for _, release := range []string{"0.1", "0.2", "0.3"} {
 		if !slices.Contains(files, filepath.Join("testdata", release+".txt")) {
 			t.Fatalf("testdata/%s.txt is missing: restore it (%v)", release, err)
 		}
