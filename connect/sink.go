@@ -79,6 +79,7 @@ func (f newWriter[T]) New() stream.Writer[T] { return f() }
 
 type writerMethods interface {
 	sink.Methods
+	sink.Adviser
 	stream.Identifier
 	bolt.Finisher
 	gather.Background

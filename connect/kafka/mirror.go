@@ -12,6 +12,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect"
+	"github.com/askback/askback/internal/connector/sink"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/table"
@@ -53,7 +54,7 @@ var errMirrorKey = errors.New("kafka: a mirror has one record for each key, and 
 // New implements stream.Sink.
 func (m mirror[T]) New() stream.Writer[table.Write[T]] {
 	p := m.of
-	return connect.NewSink(func(task bolt.Task) (connect.Output[table.Write[T], written], error) {
+	w := connect.NewSink(func(task bolt.Task) (connect.Output[table.Write[T], written], error) {
 		switch {
 		case p.key == nil:
 			return nil, errMirrorKey
@@ -76,6 +77,16 @@ func (m mirror[T]) New() stream.Writer[table.Write[T]] {
 		}
 		return o, err
 	}, p.sinkOptions()).New()
+	w.(sink.Adviser).Advise(mirrorRemedies)
+	return w
+}
+
+// mirrorRemedies replaces the advice to declare the sink AtLeastOnce, which a mirror rejects.
+func mirrorRemedies(step string) sink.Remedies {
+	remedy := "To write all rows again, start with --restore --drop-state " + step + "-rows, " +
+		"or with --restore alone if the restore point is the job's start. " +
+		"Keys that the table no longer has stay in the topic"
+	return sink.Remedies{Lost: remedy, Diverged: remedy}
 }
 
 type mirrorOutput[T any] struct {

@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"os"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -15,6 +17,7 @@ import (
 	"github.com/askback/askback/faults"
 	"github.com/askback/askback/format"
 	"github.com/askback/askback/internal/testkit/kafkatest"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/table"
 )
@@ -140,4 +143,68 @@ func TestMirrorRefusesSinks(t *testing.T) {
 	for want, sink := range map[string]*kafka.Producer[textRow]{"declare Key": rowSink(b, "to").Key(nil), "AtLeastOnce": rowSink(b, "to").AtLeastOnce()} {
 		newReading[string](t).launch(mirroring(b, "from", sink)).fails(want)
 	}
+}
+
+// The errors of a mirror advise flags that repair it.
+func TestMirrorRemedies(t *testing.T) {
+	t.Parallel()
+	cases := map[string]string{"lost position": "lost", "lost in the first run": "early", "other replay": "replay"}
+	sideBySide(t, cases, func(t *testing.T, how string) {
+		b := kafkatest.Fake(t, kafkatest.Options{})
+		from, to, positions := b.Topic(1, compact), b.Topic(1), b.Topic(1, compact)
+		r := newReading[string](t)
+		launch := func() *reading[string] { return r.launch(mirroring(b, from, rowSink(b, to).Positions(positions))) }
+		await := func(want map[string]string) {
+			r.until(fmt.Sprint("the topic has ", want), func() bool {
+				got := map[string]string{}
+				for _, record := range b.Committed(to) {
+					got[string(record.Key)] = string(record.Value)
+				}
+				return maps.Equal(got, want)
+			})
+		}
+		controllers := make(chan *faults.Controller, 1)
+		r.more = []askback.Option{faults.Control(func(c *faults.Controller) { controllers <- c })}
+		putRows(b, from, 0, "a=1", "b=1")
+		launch()
+		await(map[string]string{"a": "1", "b": "1"})
+		r.more = nil
+
+		cause := "which it had committed"
+		flags := []askback.Option{askback.WithRestore(), askback.WithDropState("out-rows")}
+		switch how {
+		case "lost":
+			r.stop()
+			b.Delete(positions)
+			launch()
+		case "early":
+			b.Delete(positions)
+			c := <-controllers
+			for _, task := range c.Plan().Tasks {
+				c.Kill(task.Alias)
+			}
+			flags = flags[:1]
+		case "replay":
+			r.stop()
+			older := t.TempDir()
+			must.Do(t, os.CopyFS(older, os.DirFS(r.dir)))
+			putRows(b, from, 0, "a=2")
+			launch()
+			await(map[string]string{"a": "2", "b": "1"})
+			r.stop()
+			putRows(b, from, 0, "a=1", "b=2")
+			r.dir = older
+			cause = "other ones in their place"
+			launch()
+		}
+		r.fails(cause, "--restore --drop-state out-rows")
+		if strings.Contains(r.err.Error(), "AtLeastOnce") {
+			t.Errorf("the error advises an option that a mirror rejects: %v", r.err)
+		}
+		putRows(b, from, 0, "b=3")
+		r.more = flags
+		launch()
+		await(map[string]string{"a": "1", "b": "3"})
+		r.stop()
+	})
 }

@@ -150,7 +150,10 @@ func appendElement(dst []byte, text string) []byte {
 func (r *mirrorRow) writer() (w *sink.Writer) {
 	w = sink.NewWriter(func(task bolt.Task) (sink.Conn, error) { return newMirror(r, w, task), r.unfit },
 		sink.Options{Interval: time.Millisecond, Timeout: math.MaxInt64, MaxRecords: r.most, TakeOver: r.TakeOver})
-	w.Remedy = func() string { return rebuild(w.Step()) + " --restore" }
+	w.Advise(func(step string) sink.Remedies {
+		remedy := rebuild(step) + " --restore"
+		return sink.Remedies{Lost: remedy, Diverged: remedy}
+	})
 	w.Again = func() (string, string) {
 		return " " + dropRows(w.Step()), "without its state the mirror writes all rows anew"
 	}

@@ -95,7 +95,7 @@ func TestWithStore(t *testing.T) {
 		"no conditions": noConditions, "lost chunk": lostChunk, "lost head": lostHead, "staging put back": stagingPutBack,
 		"leftovers": leftovers, "stored": storedStaging, "routine drains": routineDrains, "names keep order": namesKeepOrder,
 		"slow publishing": slowPublishing, "new prefix": newPrefix, "own output": ownOutput, "damaged upload": damagedUpload, "fewer tasks": fewerTasks,
-		"repeated object": repeatedObject, "left staged": leftStaged,
+		"repeated object": repeatedObject, "left staged": leftStaged, "other replay": otherReplay,
 		"formats": formats, "selection": selection, "damaged object": damagedObject, "replaced object": replacedObject, "full prefix": fullPrefix,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, newPlace(t)) })

@@ -126,10 +126,12 @@ func newCore(o *options, derive func() (parts.Framer, error)) *sink.Writer {
 		}
 		return out, nil
 	}, o.runtime)
-	core.Remedy = func() string {
-		return sink.GoOnWith("AtLeastOnce") + ". That does not bring back staged records that were removed from the folder " + stagingFolder +
-			", or that lie below another prefix. To change the prefix or the bucket, drain the job with the old one, and then give --write-again " + core.Step()
-	}
+	core.Advise(func(step string) sink.Remedies {
+		return sink.Remedies{Lost: sink.GoOnWith("AtLeastOnce") +
+			". That does not bring back staged records that were removed from the folder " + stagingFolder +
+			", or that lie below another prefix. To change the prefix or the bucket, " +
+			"drain the job with the old one, and then give --write-again " + step}
+	})
 	return core
 }
 

@@ -548,6 +548,25 @@ func lostHead(t *testing.T, p *place) {
 	r.await("each line", func() bool { return slices.Equal(slices.Compact(slices.Sorted(slices.Values(f.lines()))), f.want) })
 }
 
+// A replay that differs has a remedy of its own, since there is no position to bring back.
+func otherReplay(t *testing.T, p *place) {
+	f, older := newFeed(t, p), t.TempDir()
+	writeLine := func() {
+		f.add(1)
+		r := f.start(1, format.Text(), s3.RollEvery(time.Millisecond))
+		r.await("all lines", f.complete)
+		r.drain()
+	}
+	writeLine()
+	must.Do(t, os.CopyFS(older, os.DirFS(f.dir)))
+	writeLine()
+	f.dir = older
+	must.Do(t, os.WriteFile(f.file, []byte(f.want[0]+"\nanother-line\n"), 0o666))
+	f.start(1, format.Text()).says("with --drain. Otherwise resume with the sink declared AtLeastOnce")
+	r := f.start(1, format.Text(), s3.AtLeastOnce(), s3.RollEvery(time.Millisecond))
+	r.await("the other line", func() bool { return slices.Contains(f.lines(), "another-line") })
+}
+
 // A part that was published since a copy of the staging folder takes no later records with it.
 func stagingPutBack(t *testing.T, p *place) {
 	f, copied := newFeed(t, p), map[string][]byte{}

@@ -139,7 +139,7 @@ func (w *Writer) resume(position string) error {
 		return nil
 	}
 	return bolt.Permanent(fmt.Errorf("the output of %v lacks %s, which it had committed: was it put back to an older state, or its position removed? %s",
-		w.lasting.Alias, lacks, cmp.Or(w.remedy, GoOnWith("AtLeastOnce"))))
+		w.lasting.Alias, lacks, cmp.Or(w.remedies.Lost, GoOnWith("AtLeastOnce"))))
 }
 
 // Occupy implements Occupier. No commit is under way before the first record.

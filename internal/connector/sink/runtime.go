@@ -57,9 +57,9 @@ type Runtime struct {
 	out      Output
 	moved    bool
 	surveyed bool
-	void     bool   // see Void
-	occupied bool   // see Occupier
-	remedy   string // see Writer.Remedy
+	void     bool // see Void
+	occupied bool // see Occupier
+	remedies Remedies
 
 	again func() (flags, outcome string) // see Writer.Again
 

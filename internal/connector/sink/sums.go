@@ -87,7 +87,8 @@ func (r *Runtime) Void() {
 
 // Diverged is the error of a task whose tuples up to an id are not those that the output has.
 func (r *Runtime) Diverged(last msgid.ID, option string) error {
-	remedy := cmp.Or(r.remedy, "Otherwise resume with the sink declared "+option+", which keeps all state and may write values twice; then drain and remove the option")
+	remedy := cmp.Or(r.remedies.Diverged, "Otherwise resume with the sink declared "+option+
+		", which keeps all state and may write values twice; then drain and remove the option")
 	return bolt.Permanent(fmt.Errorf("%w: sink %q has committed the values up to %v, and now gets other ones in their place, which it would leave out. "+
 		"The log has gone back, as after a power cut; or the program was changed without a drain, or is not deterministic; or a second job runs from a copy of the log. "+
 		"Nothing is lost: stop any second job. If the program was changed, run the earlier one with --drain. "+

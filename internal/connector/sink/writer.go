@@ -40,11 +40,10 @@ type Options struct {
 // those that could not be encoded. At stays where the claim has found it.
 type Writer struct {
 	Positioned
-	// Remedy is for a sink without the option AtLeastOnce. It returns what errors advise instead.
-	Remedy func() string
 	// Again is for a sink that needs more than --write-again. It returns the further flags, and what they do.
 	Again func() (flags, outcome string)
 
+	advise  func(step string) Remedies // may be nil
 	opt     Options
 	open    func(bolt.Task) (Conn, error)
 	lasting bolt.Task // for which conn was opened
@@ -72,6 +71,21 @@ func NewWriter(open func(bolt.Task) (Conn, error), o Options) *Writer {
 	return &Writer{open: open, opt: o}
 }
 
+// Remedies are what the errors of a sink advise. An empty one stands for the advice to declare it AtLeastOnce.
+type Remedies struct {
+	Lost     string // the output lacks a position that it had committed
+	Diverged string // a replay differs from what the output has
+}
+
+// An Adviser is a Writer, or its typed shell.
+type Adviser interface {
+	// Advise sets the remedies, which may name the sink's step. It must precede Prepare.
+	Advise(func(step string) Remedies)
+}
+
+// Advise implements Adviser.
+func (w *Writer) Advise(remedies func(step string) Remedies) { w.advise = remedies }
+
 // Verify implements bolt.Verifier.
 func (w *Writer) Verify(s bolt.Strategy) error {
 	switch {
@@ -98,8 +112,8 @@ func (w *Writer) Prepare(ctx bolt.Context) error {
 	if w.Attach(ctx, "connect", w); w.opt.AtLeastOnce {
 		w.Void()
 	}
-	if w.Remedy != nil {
-		w.remedy = w.Remedy()
+	if w.advise != nil {
+		w.remedies = w.advise(w.Step())
 	}
 	w.again = w.Again
 	w.run, w.retired = w.task.Run, map[int]Conn{}
