@@ -26,7 +26,7 @@ import (
 // each, or, where T is a struct or a map, if they are the elements of one array.
 //
 // A source warns once if a record matches no field of T, if a name seems misspelled, or if encoding/json
-// alters one of its values.
+// alters one of its values. Sources and sinks warn of a field whose type has only unexported fields.
 func JSON[T any](options ...JSONOption) Format[T] {
 	f := &jsonFormat[T]{jsonOptions{maxBytes: 4 << 20, maxDepth: 128, jsonPaths: new(jsonPaths)}}
 	for _, set := range options {
@@ -91,7 +91,7 @@ func (*jsonFormat[T]) NewEncoder() (Encoder[T], error) {
 	if err != nil {
 		return nil, err
 	}
-	return &jsonEncoder[T]{write}, nil
+	return &jsonEncoder[T]{write, codec.UnwrittenInJSON(reflect.TypeFor[T](), "")}, nil
 }
 
 // A splitter is what a generic decoder embeds in place of its core, whose other methods would be
@@ -112,9 +112,14 @@ func (d *jsonDecoder[T]) Decode(ctx context.Context, record []byte, v *T) error 
 
 type jsonEncoder[T any] struct {
 	write func(dst []byte, v any) (out []byte, plain bool, err error)
+	lost  error // the warning that is due at the first record, or nil
 }
 
 func (e *jsonEncoder[T]) Append(ctx context.Context, dst []byte, v *T) ([]byte, error) {
+	if e.lost != nil {
+		jsonWarnOfLoss(ctx, "written as", v, e.lost)
+		e.lost = nil
+	}
 	out, plain, err := e.write(dst, v)
 	if !plain {
 		jsonCheckWritten(ctx, out[len(dst):])
@@ -135,6 +140,7 @@ func (f jsonOptions) newReader(t reflect.Type) (*jsonReader, error) {
 	d := &jsonReader{
 		jsonFile: jsonFile{jsonOptions: f, objects: jsonObject(t) || len(f.wrappers) > 0},
 		doubts:   newJSONDoubts(t),
+		lost:     codec.UnreadInJSON(t),
 		fast:     jsonAgreed(t, jsonReading),
 	}
 	if d.fast && len(f.wrappers) == 0 {
@@ -178,8 +184,9 @@ type jsonReader struct {
 	plain  plainReader
 	fast   bool
 	doubts jsonDoubts
-	ahead  int  // records that are split off, and not decoded
-	ended  bool // no other follows them
+	lost   error // the warning that is due at the first record, or nil
+	ahead  int   // records that are split off, and not decoded
+	ended  bool  // no other follows them
 }
 
 // Split notes where a file ends. Only a warning depends on that.
@@ -196,6 +203,10 @@ const jsonMark = "\xef\xbb\xbf"
 func (d *jsonReader) decode(ctx context.Context, record []byte, v any) error {
 	if d.ahead--; d.records != nil && !d.inFile {
 		return bolt.Permanent(errors.New("format.JSONRecords reads only files: decode a message into a struct with a slice, and divide that with stream.FlatMap"))
+	}
+	if d.lost != nil {
+		jsonWarnOfLoss(ctx, "read from", v, d.lost)
+		d.lost = nil
 	}
 	if len(record) > d.maxBytes {
 		limit := sizes.LimitOf(ctx)

@@ -140,6 +140,11 @@ func jsonNear(a, b string) bool {
 	return a == b || long && slip && !strings.ContainsAny(a+b, "0123456789")
 }
 
+// jsonWarnOfLoss warns that JSON loses fields of the type that v points to.
+func jsonWarnOfLoss(ctx context.Context, how string, v any, fields error) {
+	reading.WarnOnce(ctx, fmt.Sprintf("%v loses data when it is %s JSON", reflect.TypeOf(v).Elem(), how), fields)
+}
+
 // jsonCheckWritten warns of the escape that stands for an invalid byte. A valid U+FFFD has none.
 func jsonCheckWritten(ctx context.Context, record []byte) {
 	if i := bytes.Index(record, []byte(`\ufffd`)); i > 0 && record[i-1] != '\\' {

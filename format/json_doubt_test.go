@@ -1,11 +1,17 @@
 package format
 
 import (
+	"errors"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
+	"time"
+
+	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/askback/askback/internal/connector/source/reading"
+	"github.com/askback/askback/internal/testkit/must"
 )
 
 type jsonSale struct {
@@ -63,5 +69,52 @@ func TestJSONMisspelledNameInShortFile(t *testing.T) {
 		if len(task.texts) != want {
 			t.Errorf("%q: %q", file, task.texts)
 		}
+	}
+}
+
+// jsonWritten writes a value several times, and returns its record and the warnings.
+func jsonWritten[T any](t *testing.T, v *T) (string, []string) {
+	task := new(jsonWarned)
+	ctx := reading.WithTask(t.Context(), task)
+	e := must.Get(JSON[T]().NewEncoder())
+	must.Get(e.Append(ctx, nil, v))
+	record := must.Get(e.Append(ctx, nil, v))
+	return string(record), task.texts
+}
+
+func TestJSONWarnsOfLostFields(t *testing.T) {
+	type Day time.Time
+	type lossy struct {
+		On    Day
+		Inner struct{ All []Day }
+	}
+	at := time.Unix(0, 0).UTC()
+	record, written := jsonWritten(t, &lossy{On: Day(at)})
+	if record != `{"On":{},"Inner":{"All":null}}` {
+		t.Errorf("the record is %s", record)
+	}
+	for _, got := range [][]string{written, jsonWarnings[lossy](t, record, record)} {
+		if len(got) != 1 || !strings.Contains(got[0], "field On ") || !strings.Contains(got[0], "field Inner.All ") {
+			t.Errorf("the warnings are %q", got)
+		}
+	}
+	_, written = jsonWritten(t, &struct{ Err error }{errors.New("x")})
+	if len(written) != 1 || !strings.Contains(written[0], "field Err ") {
+		t.Errorf("the warnings of an error are %q", written)
+	}
+
+	type healthy struct {
+		sync.Mutex
+		On      time.Time
+		Lock    *sync.RWMutex
+		Set     map[string]struct{}
+		Skipped Day `json:"-"`
+		Message *emptypb.Empty
+		Next    *healthy
+	}
+	record, written = jsonWritten(t, &healthy{On: at})
+	read := jsonWarnings[healthy](t, record)
+	if written != nil || read != nil || !strings.Contains(record, "1970") {
+		t.Errorf("%s has the warnings %q and %q", record, written, read)
 	}
 }

@@ -249,7 +249,7 @@ func jsonCompare[T any](t testing.TB, fast bool) func(*testing.T, []byte) {
 	if err != nil || lax.core.fast != fast {
 		t.Fatalf("%T: fast is %v, error %v", lax, lax.core.fast, err)
 	}
-	encoder := &jsonEncoder[T]{writer.append}
+	encoder := &jsonEncoder[T]{write: writer.append}
 	return func(t *testing.T, record []byte) {
 		text := bytes.TrimPrefix(record, []byte(jsonMark))
 		valid := json.Valid(text) && strings.TrimSpace(string(text)) != "null"

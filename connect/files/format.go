@@ -29,6 +29,7 @@ func formatterOf[T any](o *options) (formatter[T], error) {
 		return nil, fmt.Errorf("Format was given a %T, and the values of this sink are of type %v: give it a func([]byte, %[2]v) []byte",
 			o.format, reflect.TypeFor[T]())
 	case o.json:
+		o.unwritten = codec.UnwrittenInJSON(reflect.TypeFor[T](), "")
 		return jsonOf[T]()
 	}
 	return tabbed[T](o)

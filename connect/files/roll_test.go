@@ -235,6 +235,30 @@ func TestShiftedFieldsAreReportedOnce(t *testing.T) {
 	})
 }
 
+func TestJSONWarnsOfLostFields(t *testing.T) {
+	type Day time.Time
+	type row struct {
+		Lost Day
+		Kept time.Time
+	}
+	for name, sink := range map[string]stream.Sink[row]{
+		"files.JSON":  files.Sink[row](filepath.Join(t.TempDir(), "out"), files.JSON()),
+		"format.JSON": files.Write(format.JSON[row](), filepath.Join(t.TempDir(), "out")),
+	} {
+		top := stream.New("lossy")
+		stream.To(stream.From(top, "in", stream.Slice(row{}, row{})), "out", sink).Parallel(1)
+		var warnings atomic.Int32
+		must.Get(askback.Run(t.Context(), top, askback.OnEvent(func(e askback.Event) {
+			if strings.Contains(e.String(), "field Lost ") && !strings.Contains(e.String(), "Kept") {
+				warnings.Add(1)
+			}
+		})))
+		if warnings.Load() != 1 {
+			t.Errorf("%s: %d warnings, want 1", name, warnings.Load())
+		}
+	}
+}
+
 // The open parts end where the format changes, also if one task takes over several.
 func TestFormatChangesBetweenPlans(t *testing.T) {
 	for _, by := range []string{"savepoint", "drain"} {

@@ -19,8 +19,9 @@ type core struct {
 	db     database
 	rt     *sink.Runtime
 	mode   mode
-	fields fields // of a Bolt
-	unfit  error  // of the type of values
+	fields fields  // of a Bolt
+	typed  *values // of a Sink
+	unfit  error   // of the type of values
 
 	deleted string // the table of held deletes, quoted; "" if there is none
 
@@ -114,6 +115,9 @@ func (s *core) moveTo(ctx context.Context, next string, also func(transaction) e
 
 func (s *core) describe(ctx context.Context) (err error) {
 	s.types, err = s.db.describe(ctx, &s.Config)
+	if err == nil && s.typed != nil {
+		s.typed.warnOfLoss(&s.Config, s.types, s.rt.Notice)
+	}
 	return err
 }
 

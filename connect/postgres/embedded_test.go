@@ -57,3 +57,36 @@ func TestEmbeddedFormLosesNoField(t *testing.T) {
 		}
 	}
 }
+
+// A warning comes exactly if the column's value lacks the time.
+func TestWarnsOfLostFields(t *testing.T) {
+	type Day time.Time
+	at := time.Unix(0, 0).UTC()
+	document := columnType{oid: pgtype.JSONBOID}
+	for _, c := range []struct {
+		row    any
+		column columnType
+		want   int
+	}{
+		{&cell[[]Day]{[]Day{Day(at)}}, document, 1},
+		{&cell[cell[Day]]{cell[Day]{Day(at)}}, columnType{textual: true}, 1},
+		{&cell[[]time.Time]{[]time.Time{at}}, document, 0},
+		{&cell[Day]{Day(at)}, document, 0},
+		{&cell[[]Day]{[]Day{Day(at)}}, columnType{textual: true, array: true}, 0},
+	} {
+		c.column.location = time.UTC
+		config := Config{Table: "t"}
+		row := &values{place: reflect.ValueOf(c.row).Elem()}
+		check(t, row.derive(&config))
+		var warnings string
+		for range 2 {
+			row.warnOfLoss(&config, []columnType{c.column}, func(text string) { warnings += text })
+		}
+		value, err := c.column.field(row.columns[0])
+		check(t, err)
+		kept := strings.Contains(fmt.Sprint(value), "1970")
+		if strings.Count(warnings, "field V") != c.want || kept != (c.want == 0) {
+			t.Errorf("%T is written as %v, with the warnings %q", c.row, value, warnings)
+		}
+	}
+}

@@ -32,6 +32,7 @@ func (m *mirror) describe(ctx context.Context) (err error) {
 	if m.types, err = d.describe(ctx, m.of); err != nil {
 		return err
 	}
+	m.row.warnOfLoss(m.of, m.types, m.writer.Notice)
 	return inTurn(
 		func() error { return d.mayDelete(ctx, m.of) },
 		func() error { return d.ready(ctx) },

@@ -12,6 +12,8 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/jackc/pgx/v5/pgtype"
+
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/connector/gather"
@@ -56,6 +58,7 @@ func (typedSink[T]) Exact() {}
 func (s typedSink[T]) New() stream.Writer[T] {
 	place := new(T)
 	row, c := &values{place: reflect.ValueOf(place).Elem()}, core{Config: s.config}
+	c.typed = row
 	if c.unfit = row.derive(&c.Config); c.Hold {
 		h := &held{core: c}
 		return &heldWriter[T]{h, h, place, row}
@@ -110,6 +113,7 @@ func (w *heldWriter[T]) Write(ctx context.Context, v T) error {
 type values struct {
 	place   reflect.Value
 	columns []reflect.Value
+	checked bool // by warnOfLoss
 }
 
 // derive finds the field of each column, and the columns if the Config names none.
@@ -244,6 +248,36 @@ func lost(t reflect.Type, above ...reflect.Type) error {
 		return lost(t.Elem(), append(above, t)...)
 	}
 	return codec.LostInJSON(t, true)
+}
+
+// warnOfLoss warns once of the fields that are missing from the JSON in their columns.
+func (f *values) warnOfLoss(c *Config, types []columnType, warn func(string)) {
+	if f.checked {
+		return
+	}
+	f.checked = true
+	for i, place := range f.columns {
+		if err := types[i].unwritten(place.Type(), c.Columns[i].Field); err != nil {
+			warn(fmt.Sprintf("postgres: table %s: column %q loses data in JSON: %v", c.Table, c.Columns[i].Name, err))
+		}
+	}
+}
+
+// unwritten is codec.UnwrittenInJSON for the types that columnType.value writes as JSON.
+func (c columnType) unwritten(t reflect.Type, field string, above ...reflect.Type) error {
+	document := c.oid == pgtype.JSONOID || c.oid == pgtype.JSONBOID
+	switch {
+	case !document && !c.textual, slices.Contains(above, t):
+		return nil
+	case hasForm(reflect.New(t).Elem()), t.ConvertibleTo(timeType):
+		return nil
+	case t.Kind() == reflect.Pointer:
+		return c.unwritten(t.Elem(), field, append(above, t)...)
+	case c.array && (t.Kind() == reflect.Slice || t.Kind() == reflect.Array):
+		c.array = !document // in an array of text, an inner list is a further dimension
+		return c.unwritten(t.Elem(), field, append(above, t)...)
+	}
+	return codec.UnwrittenInJSON(t, field)
 }
 
 // writable reports whether values of the type of a zero value can be written.

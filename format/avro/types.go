@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"github.com/askback/askback/format/internal/registry"
+	"github.com/askback/askback/internal/codec"
 )
 
 // A member is a field of a struct, under its name in a schema.
@@ -43,7 +44,7 @@ func collect(t reflect.Type, index []int, above []reflect.Type) (members []membe
 		tag, inner, index := strings.Split(f.Tag.Get("avro"), ","), baseOf(f.Type), slices.Concat(index, f.Index)
 		switch {
 		case tag[0] == "-":
-		case inner.Kind() == reflect.Struct && (f.Anonymous && tag[0] == "" || slices.Contains(tag[1:], "inline")):
+		case inlined(f):
 			members = append(members, collect(inner, index, append(above, t))...)
 		case f.IsExported():
 			m := member{cmp.Or(tag[0], f.Name), f.Type, index, tag[1:], len(index)}
@@ -54,6 +55,30 @@ func collect(t reflect.Type, index []int, above []reflect.Type) (members []membe
 		}
 	}
 	return members
+}
+
+// inlined reports whether a field is a struct whose fields count as those of the struct around it.
+func inlined(f reflect.StructField) bool {
+	tag := strings.Split(f.Tag.Get("avro"), ",")
+	if tag[0] == "-" || baseOf(f.Type).Kind() != reflect.Struct {
+		return false
+	}
+	return f.Anonymous && tag[0] == "" || slices.Contains(tag[1:], "inline")
+}
+
+// opaqueEmbedded describes the inlined fields of a struct that have data but add no member, such as a time.Time.
+func opaqueEmbedded(t reflect.Type, above []reflect.Type) (lost []string) {
+	for f := range t.Fields() {
+		inner := baseOf(f.Type)
+		switch {
+		case !inlined(f) || slices.Contains(above, inner):
+		case f.IsExported() && codec.Opaque(inner):
+			lost = append(lost, fmt.Sprintf("the embedded field %s of %v has no exported fields", f.Name, t))
+		default:
+			lost = append(lost, opaqueEmbedded(inner, append(above, t))...)
+		}
+	}
+	return lost
 }
 
 func memberNamed(members []member, name string) *member {

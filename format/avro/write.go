@@ -8,9 +8,12 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/askback/askback/internal/codec"
 )
 
 // A writer appends a value. Ctx is only for warnings.
@@ -94,7 +97,8 @@ func (p *planner) valueWriter(n *node, t reflect.Type) (writer, error) {
 	case n.kind == "union":
 		return p.unionWriter(n, t)
 	case n.kind == "record" && isRecord(t):
-		return p.structWriter(n, t)
+		write, err := p.structWriter(n, t)
+		return p.warnOfLoss(write, t), err
 	case n.kind == "record" && isMap(t):
 		return p.objectWriter(n, t)
 	case n.kind == "array" && (k == reflect.Slice || k == reflect.Array):
@@ -120,6 +124,27 @@ func (p *planner) defaultOf(f field) (value []byte, err error) {
 	}
 	write, _ := given.writer(f.typ, v.Type())
 	return write(quiet, []byte{}, v, 0)
+}
+
+// warnOfLoss adds a warning to the writer of a struct whose data, or that of a struct that it embeds, is unexported.
+func (p *planner) warnOfLoss(write writer, t reflect.Type) writer {
+	lost := opaqueEmbedded(t, nil)
+	if len(lost) == 0 && codec.Opaque(t) {
+		what := "the value"
+		if p.member.name != "" {
+			what = "field " + p.member.name
+		}
+		lost = append(lost, fmt.Sprintf("%s holds a %v, which has no exported fields", what, t))
+	}
+	if len(lost) == 0 {
+		return write
+	}
+	warn := warning("Avro loses data: %s: "+
+		"use a named field of type time.Time or string, or a struct with exported fields", strings.Join(lost, "; "))
+	return func(ctx context.Context, dst []byte, v reflect.Value, depth int) ([]byte, error) {
+		warn(ctx)
+		return write(ctx, dst, v, depth)
+	}
 }
 
 func (p *planner) structWriter(n *node, t reflect.Type) (writer, error) {
