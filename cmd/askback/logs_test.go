@@ -82,6 +82,7 @@ func TestLogsOfThePast(t *testing.T) {
 	s := newStage(t)
 	d := standin.Description()
 	d.Workers = nil
+	d.Record.Status = cluster.Completed
 	s.Answer("askback.api.view.describe", d)
 	s.Answer("askback.api.view.list", cluster.ListReply{Hosts: []cluster.HostSummary{
 		{Host: cluster.Host{Name: "host-1", Slots: 2}}, {Host: cluster.Host{Name: "host-2", Slots: 3}},
@@ -91,5 +92,9 @@ func TestLogsOfThePast(t *testing.T) {
 	out, _, err := s.run(t.Context(), "logs", "words")
 	if err != nil || !strings.Contains(out, "host-1/0  one\n") || !strings.Contains(out, "host-2/0  two\n") {
 		t.Errorf("%v\n%s", err, out)
+	}
+	out, err = s.follow(t, "two", 0, "logs", "words")
+	if err != nil || !strings.Contains(out, "host-2/0  two\n") {
+		t.Errorf("with --follow: %v\n%s", err, out)
 	}
 }

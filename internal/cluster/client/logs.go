@@ -64,7 +64,9 @@ func (c *Client) Logs(ctx context.Context, q LogsQuery, f func(LogLine) error) e
 	ctx, stop := context.WithCancel(ctx)
 	l := &logs{Client: c, query: q, lines: make(chan line, lineQueue), open: map[cluster.WorkerSlot]bool{}, known: map[cluster.WorkerSlot]*memory{}}
 	defer func() { stop(); l.group.Wait() }()
-	if l.begin(ctx, d) == 0 && !q.Follow {
+	workers := l.begin(ctx, d)
+	ended := d.Record.Status == cluster.Completed || d.Record.Status == cluster.Failed
+	if workers == 0 && (ended || !q.Follow) {
 		if err := l.beginEverywhere(ctx, d); err != nil {
 			return err
 		}
@@ -146,7 +148,8 @@ func (l *logs) begin(ctx context.Context, d *cluster.Description) (n int) {
 			}
 			l.group.Go(func() {
 				err := l.read(ctx, slot, known, again)
-				if err != nil && !(l.past && cluster.CodeOf(err) == cluster.CodeNotFound) {
+				mayBeEmpty := l.past || l.query.Follow // a follower asks again for a worker that has yet to start
+				if err != nil && !(mayBeEmpty && cluster.CodeOf(err) == cluster.CodeNotFound) {
 					l.send(ctx, slot, "", err)
 				}
 				l.mu.Lock()
