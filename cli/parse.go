@@ -18,6 +18,10 @@ import (
 // A usageError is a command line that is wrong.
 type usageError struct{ error }
 
+func (e *usageError) Unwrap() error { return e.error }
+
+var errUnknownFlag = errors.New("unknown flag")
+
 func wrong(format string, args ...any) error { return &usageError{fmt.Errorf(format, args...)} }
 
 // A line is a command line that was read.
@@ -82,7 +86,8 @@ func (l *line) ours() *flag.FlagSet {
 	f.StringVar(&l.strategy, "strategy", "", "recovery strategy by `name`: "+strategies()+" (default backtrack, unless the program chooses another)")
 	f.StringVar(&l.durability, "durability", "", "what the log survives, `process` (any crash of processes) or power (a power cut too) (default process)")
 	f.StringVar(&l.transport, "transport", "", "how tuples travel from task to task: `memory` (within this process) or nats (over the server, where others can watch them) (default memory)")
-	f.IntVar(&l.kills, "kill", 0, "kill this `number` of random tasks, spread over the input")
+	f.IntVar(&l.kills, "kill", 0,
+		"kill this `number` of random tasks, spread over the input; if its size is unknown, at the start")
 	f.Uint64Var(&l.seed, "seed", 0, "`number` that chooses the tasks to kill (default: the time)")
 	f.Func("env", "set an environment variable, `NAME=VALUE`, or pass on NAME as it is here; also in workers, and repeatable; what main reads before cli.Main does not see it", l.env.set)
 	f.Func("secret-file", "a secret, `NAME=PATH`, which the program gets by askback.Secret(NAME); repeatable. In a cluster it is a flag of submit", l.secrets.set)
@@ -182,7 +187,7 @@ func read(args []string, sets ...*flag.FlagSet) (rest []string, err error) {
 		case f == nil && (name == "help" || name == "h"):
 			return nil, flag.ErrHelp
 		case f == nil:
-			return nil, wrong("unknown flag %s: there are %s", dashed, names(sets))
+			return nil, wrong("%w %s: there are %s", errUnknownFlag, dashed, names(sets))
 		case valued:
 		case isBool(f):
 			value = "true"

@@ -64,7 +64,10 @@ func (p *Program) run(ctx context.Context, l *line, out, complaints io.Writer) e
 	if err != nil {
 		return err
 	}
-	built := inject.Option[askback.Option](func(f *inject.Faults) { f.Arguments = l.built })
+	built := inject.Option[askback.Option](func(f *inject.Faults) {
+		f.Arguments = l.built
+		f.TooEarly = s.killedTooEarly
+	})
 	ended, told := make(chan struct{}), make(chan struct{})
 	go func() { defer close(told); s.stopping(ctx, stop.drains && !l.drain, ended) }()
 	report, err := l.runKeeping(ctx, s, func(keeps askback.Option) (*askback.Report, error) {

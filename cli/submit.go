@@ -80,6 +80,8 @@ func (p *Program) submit(ctx context.Context, args []string, out, complaints io.
 	switch {
 	case errors.Is(err, flag.ErrHelp):
 		return p.submitHelp(out, f)
+	case errors.Is(err, errUnknownFlag):
+		return wrong("%w; put the flags of the job after --", err)
 	case err != nil:
 		return err
 	case len(rest) > 0:

@@ -191,6 +191,10 @@ func (c *Chaos) kill(run Run) bool {
 	defer c.mu.Unlock()
 	c.tasks += n
 	c.killed++
+	sized := slices.ContainsFunc(c.spouts, func(s *gatedSpout) bool { return s.total > 0 })
+	if c.killed == c.faults.Kills && !sized && consumed == 0 && c.faults.TooEarly != nil {
+		c.faults.TooEarly()
+	}
 	return true
 }
 

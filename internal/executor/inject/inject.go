@@ -20,6 +20,10 @@ type Faults struct {
 	Pairs bool   // each time together with one of its sources
 	Seed  uint64 // chooses the tasks
 
+	// TooEarly is called after the last kill if no spout knows its size and no task has consumed a tuple yet.
+	// It may be nil.
+	TooEarly func()
+
 	// Arguments is a digest of the command line that built the topology. With other arguments the program counts as
 	// another one.
 	Arguments string
