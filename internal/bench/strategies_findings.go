@@ -14,7 +14,8 @@ var rivals = comparedStrategies[:len(comparedStrategies)-1]
 
 const strategiesExplained = "ack waits for the acknowledgement of each tuple. acker is Storm's way: the source " +
 	"repeats what has timed out. barrier is Flink's way: all tasks roll back to a checkpoint. backtrack restores " +
-	"only the killed task, which asks for the tuples that it missed."
+	"only the killed task, which asks for the tuples that it missed. barrier and backtrack promise exactly " +
+	"once, ack and acker only at least once."
 
 // findings returns the paragraphs that end the output. A transport is summed up only if all its runs are complete.
 func (s *Strategies) findings() []string {

@@ -31,7 +31,7 @@ func TestStorm(t *testing.T) {
 	dir := janitor.Dir(t, "askback-storm-")
 	own := strings.NewReplacer(
 		"go run ./examples/storm", "storm",
-		"worker=$(", "await describe '^count.0 .* running +1 +[1-9]'\nawait explain 'is process .*count.0'\nworker=$(",
+		"kill -9", "await describe '^count.0 .* running +1 +[1-9]'\nkill -9",
 		"askback explain storm\n", "await explain 'recovered .* count.0'\naskback explain storm\n",
 		"askback logs", "await logs counts:\naskback logs",
 	)
