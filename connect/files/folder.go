@@ -32,6 +32,7 @@ type folder struct {
 	*watchOptions
 	reads    connect.Input[source.InPlace, droppedEnd] // of Read, which opens the files
 	topology string
+	tasks    int
 	released atomic.Pointer[map[string]droppedEnd]
 
 	// Only List uses these.
@@ -171,7 +172,8 @@ func (f *folder) List(ctx context.Context, known connect.Known[droppedEnd]) (con
 	}
 	f.missing = missing
 	more, err := f.admit(ctx, v, known, &l, f.waiting-unread)
-	if !more && err == nil {
+	stepped := reading.TaskOf(ctx).Waker() == nil // as by streamtest, whose clock is not the machine's
+	if !more && err == nil && !stepped {
 		f.restTill = began.Add(time.Duration(len(v.byPath)) * restPerFile)
 	}
 	return l, final(outage(err))
@@ -194,12 +196,22 @@ func (f *folder) claim(ctx context.Context, v *folderView, d delivery, known con
 			return nil, false, fmt.Errorf("%w: %s has grown from %d to %d bytes after it was taken for complete, so its last record may have been cut: "+
 				"move it out of the folder, and deliver what follows line %d as a new file; raise Settle, or write under a temporary name", ErrChanged, s.path, d.at.File.Size, s.size, d.at.Line)
 		case how == isOverwritten && known.Ended[d.name] && time.Since(s.since) >= f.settle:
-			reading.TaskOf(ctx).Warn("a file was overwritten after it was read", fmt.Errorf("%s has other content now, and is read whole as a new file", s.path))
+			reading.TaskOf(ctx).Warn("a file was overwritten after it was read", f.overwritten(s))
 			return nil, true, nil
 		}
 		s.claimed, homes = true, append(homes, s)
 	}
 	return homes, false, nil
+}
+
+// overwritten says what becomes of a file with new content. The content decides which task reads it. If that task has
+// read the same content before, and has missed what came between, it cannot tell the file from one that was touched.
+func (f *folder) overwritten(s *sighting) error {
+	if f.tasks <= 1 {
+		return fmt.Errorf("%s has other content now, and is read whole as a new file", s.path)
+	}
+	return fmt.Errorf("%s has other content now, and is read whole as a new file; but if it has had that content "+
+		"before, it may not be read again: write each version under a temporary name, and rename it", s.path)
 }
 
 // admit adds up to so many new files to a listing, the oldest first. It reports whether others wait.

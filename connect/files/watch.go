@@ -113,7 +113,7 @@ func (s *watchOptions) open(task bolt.Task) (connect.Input[source.InPlace, dropp
 	if err != nil {
 		return nil, err
 	}
-	f := &folder{watchOptions: s, reads: reads, topology: task.Topology}
+	f := &folder{watchOptions: s, reads: reads, topology: task.Topology, tasks: task.Parallel}
 	if s.remove || s.moveTo != nil {
 		return tidiedFolder{f}, nil
 	}

@@ -16,7 +16,6 @@ import (
 // warningsOfListing lists a folder of which nothing is known.
 func warningsOfListing(t *testing.T, f *folder, mine bool) string {
 	task := &warnedTask{Task: reading.TaskOf(t.Context())}
-	f.restTill = time.Time{}
 	must.Get(f.List(reading.WithTask(t.Context(), task), connect.Known[droppedEnd]{Mine: func(string) bool { return mine }}))
 	return task.text
 }

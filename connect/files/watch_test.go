@@ -225,7 +225,6 @@ func TestWatch(t *testing.T) {
 // listNew lists a folder, and returns the partitions that are new.
 func listNew(t *testing.T, f *folder, known map[string]droppedEnd) (fresh []connect.Partition[droppedEnd], err error) {
 	t.Helper()
-	f.restTill = time.Time{}
 	ended := map[string]bool{}
 	for name, at := range known {
 		ended[name] = isFinished(at)
