@@ -168,7 +168,7 @@ func (r *follower) connect(ctx context.Context) (err error) {
 	if h.foreign && !r.Binary {
 		return fmt.Errorf("%w: %s is neither UTF-8 nor an archive of it (gzip, zstd, bzip2, xz, lz4, or zip with one file): leave %s out with Exclude", ErrContent, h.path, r.Path)
 	}
-	if r.file, err = h.open(); err != nil {
+	if r.file, err = h.openToRead(); err != nil {
 		return err
 	}
 	r.adopt(h)

@@ -88,7 +88,7 @@ type generation struct {
 
 // A home is where a survey has found a generation.
 type home struct {
-	*logFile             // nil: nowhere; only its fileStat, its names and open are for the reader
+	*logFile             // nil: nowhere; only its fileStat, its names and openToRead are for the reader
 	text     fingerprint // of the file, or of the generation if it is the same
 	length   int64       // the greatest that was seen; it outlasts the file
 	live     bool

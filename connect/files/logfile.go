@@ -93,6 +93,24 @@ func (f *logFile) open() (*os.File, error) {
 	return file, nil
 }
 
+// openToRead is open for a reader, which may come long after the survey. By then a later archive may have both the
+// name and the inode, so an archive must be unchanged. A plain file may grow, and growingText checks its text.
+func (f *logFile) openToRead() (*os.File, error) {
+	file, err := f.open()
+	if err != nil || !f.packed {
+		return file, err
+	}
+	info, err := file.Stat()
+	if err == nil && (info.Size() != f.size || info.ModTime().UnixNano() != f.modified) {
+		err = errMoved
+	}
+	if err != nil {
+		file.Close()
+		return nil, err
+	}
+	return file, nil
+}
+
 // probe reads both ends of a file, and the beginning of an archive's text.
 func (f *logFile) probe(ctx context.Context, groupOf func(head []byte) (group string, partial bool)) error {
 	c := &content{since: time.Now(), measured: true, partial: true}

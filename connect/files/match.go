@@ -159,7 +159,7 @@ func (s *survey) matchByText(ctx context.Context, homeless []*claim) {
 		for _, c := range homeless {
 			for _, f := range free {
 				if c.home == nil && (f.role == roleLive) == step.live && f.content != nil && f.beginsLike(&c.file.fingerprint) && c.mayBeIn(f, step.least) && !s.standsIn(ctx, f) {
-					c.try(ctx, f, step.least)
+					s.tryByText(ctx, c, f, step.least)
 				}
 			}
 		}
@@ -169,7 +169,43 @@ func (s *survey) matchByText(ctx context.Context, homeless []*claim) {
 		c.doubtful = c.home != nil && c.fit == fitLonger && c.file.Size < telling && slices.ContainsFunc(s.files, func(f *logFile) bool {
 			return f.log == c.home.log && f.fits(ctx, &c.file.fingerprint, false) >= fitLonger && !f.beginsLike(&c.home.fingerprint)
 		})
+		if c.home != nil && c.fit == fitLonger && s.isOfNeighbour(c.home, c) {
+			c.doubtful = true
+		}
 	}
+}
+
+// tryByText is claim.try for a file that is not the original. Logs may begin with the same banner, so the rotated
+// file of another log needs a long text. It needs the very same text if the reader has the original open.
+func (s *survey) tryByText(ctx context.Context, c *claim, f *logFile, least fit) {
+	if s.isOfNeighbour(f, c) {
+		if c.file.Size < telling {
+			return
+		}
+		if c.held {
+			least = fitExact
+		}
+	}
+	c.try(ctx, f, least)
+}
+
+// isOfNeighbour reports whether a file is named as a rotated one of another followed log than a generation's.
+func (s *survey) isOfNeighbour(f *logFile, c *claim) bool {
+	dir, own := filepath.Split(string(c.file.Base))
+	o := s.origin(filepath.Base(f.real))
+	names := append(withoutNumbers(o.plain), o.first)
+	if f.role == roleLive || o.plain == own || slices.Contains(names, own) {
+		return false
+	}
+	aliases := withoutNumbers(own) // it may have been found under a rotated name
+	if c.was != nil && c.was.role == roleLive {
+		aliases = append(aliases, filepath.Base(c.was.base)) // it was seen to be renamed
+	}
+	return slices.ContainsFunc(names, func(name string) bool {
+		_, besideLog := s.logs[filepath.Join(dir, name)]
+		_, besideFile := s.logs[filepath.Join(filepath.Dir(f.real), name)]
+		return (besideLog || besideFile) && name != o.plain && !slices.Contains(aliases, name)
+	})
 }
 
 // standsIn reports whether a file only repeats a better home: as the archive of one that is not deleted
