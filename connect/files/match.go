@@ -241,6 +241,8 @@ func (c *claim) mayBeIn(f *logFile, by fit) bool {
 		return false // its end was seen
 	case f.role != roleLive: // the name of an archive may not tell its log
 		return kin || long || !c.gone && f.packed && f.base == f.real
+	case !long && c.was != nil && c.was.isArchive() && f.real == string(c.file.Base):
+		return false // it has been rotated, so the live file only has the same banner
 	case c.file.Lost != 0: // a file that was made after the loss is a new one, however it begins
 		return named && f.born < c.file.Lost
 	case c.ended: // a rotated file with a live name, in a copy of its directory
