@@ -431,6 +431,7 @@ func TestKnownHistories(t *testing.T) {
 	for _, seed := range []uint64{
 		586647019,  // log4j2's 0-1.log is first seen while there is no 0.log
 		2623934608, // only a banner was seen, its archive expires, and the live file has the same banner
+		700779241,  // likewise under copytruncate, where it has the same inode too
 	} {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()

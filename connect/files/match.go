@@ -18,6 +18,7 @@ type claim struct {
 	fit                 fit
 	ended, sought, gone bool
 	held                bool     // see generation
+	succeeded           bool     // see markSucceeded
 	unclear             string   // see survey.unclear
 	doubtful            bool     // see home
 	changed             *logFile // the original or its archive, which has no longer all that it had
@@ -45,9 +46,27 @@ func latest(claims []*claim, key func(log string) string) map[string]*claim {
 	return all
 }
 
+// markSucceeded marks the generations for whose end a later one of the same log waits. They have been rotated, so they
+// are not in the log's live file, even if that has the same banner and, after a truncation, the same inode.
+func markSucceeded(claims []*claim) {
+	type wait struct{ partition, base anyText }
+	waits := map[wait]bool{}
+	for _, c := range claims {
+		if !c.ended && c.file.After != "" {
+			waits[wait{c.file.After, c.file.Base}] = true
+		}
+	}
+	for _, c := range claims {
+		c.succeeded = !c.ended && waits[wait{anyText(c.name), c.file.Base}]
+	}
+}
+
 // try takes a file for the home if it fits at least so well.
 func (c *claim) try(ctx context.Context, f *logFile, least fit) {
 	if c.home != nil || f == nil || f.taken {
+		return
+	}
+	if c.succeeded && f.role == roleLive && f.real == string(c.file.Base) {
 		return
 	}
 	if fit := f.fits(ctx, &c.file.fingerprint, c.ended || c.file.Skip >= c.file.Size); fit >= least && (fit == fitExact || !c.file.Partial) {
@@ -86,6 +105,7 @@ func (s *survey) match(ctx context.Context, claims []*claim) {
 	slices.SortFunc(claims, func(a, b *claim) int {
 		return cmp.Or(cmp.Compare(b.file.Size, a.file.Size), strings.Compare(a.name, b.name))
 	})
+	markSucceeded(claims)
 	byNumber := make(map[uint64][]*logFile, len(s.files))
 	for _, f := range s.files {
 		byNumber[f.inode.number] = append(byNumber[f.inode.number], f)
@@ -241,8 +261,6 @@ func (c *claim) mayBeIn(f *logFile, by fit) bool {
 		return false // its end was seen
 	case f.role != roleLive: // the name of an archive may not tell its log
 		return kin || long || !c.gone && f.packed && f.base == f.real
-	case !long && c.was != nil && c.was.isArchive() && f.real == string(c.file.Base):
-		return false // it has been rotated, so the live file only has the same banner
 	case c.file.Lost != 0: // a file that was made after the loss is a new one, however it begins
 		return named && f.born < c.file.Lost
 	case c.ended: // a rotated file with a live name, in a copy of its directory
