@@ -109,7 +109,7 @@ type probe struct {
 	written          msgid.Set // by the recorders
 }
 
-// tap counts a record that the source emits.
+// tap counts a record that the source emits. Its step must be fused with the source, whose gate goes by this count.
 func (p *probe) tap(text string) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()

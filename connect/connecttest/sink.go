@@ -90,10 +90,9 @@ func (s Sink[T]) declare(t *testing.T, top *stream.Topology, set settings, p *pr
 	}
 	if s.Key == nil {
 		values = values.Rebalance()
-	} else {
-		values = values.Isolate()
 	}
-	if step := stream.To(values, set.sinkName(), sink).Parallel(set.Tasks); set.Policy {
+	step := stream.To(values, set.sinkName(), sink).Parallel(set.Tasks).Isolate()
+	if set.Policy {
 		step.Drop()
 	}
 }

@@ -36,9 +36,9 @@ func (t trouble) input(texts []string) []string {
 	return slices.Insert(slices.Clone(texts), t.BadAt, badText)
 }
 
-// check declares: ─► sender ─► check. A sink that can be fused with that is.
+// check declares: tap ─► sender ─► check. A sink that can be fused with that is.
 func (t trouble) check(texts stream.Stream[string], p *probe) stream.Stream[string] {
-	sent := stream.Map(stream.Map(texts, "tap", p.tap).Isolate(), "sender", strings.Clone)
+	sent := stream.Map(stream.Map(texts, "tap", p.tap).Global(), "sender", strings.Clone)
 	if !t.Fused {
 		sent = sent.Isolate()
 	}
