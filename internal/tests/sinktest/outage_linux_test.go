@@ -307,7 +307,8 @@ func pgOutages(t *testing.T, hold bool, kind string, opts []askback.Option) {
 		t.Cleanup(pg.Kill) // before the disk goes
 		exec("CREATE TABLE squares (n bigint, square bigint) TABLESPACE small")
 		var release func()
-		o = outside{away: func() { release = disk.Fill(0) }, back: func() { release() }, shown: "No space left on device"}
+		// The code is disk_full. The server's words depend on whether a part of its block still fitted.
+		o = outside{away: func() { release = disk.Fill(0) }, back: func() { release() }, shown: "SQLSTATE 53100"}
 	}
 	exec("GRANT ALL ON squares TO writer")
 	c := postgres.Config{
