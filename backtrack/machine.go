@@ -44,7 +44,8 @@ type machine struct {
 func New(cfg recovery.Config, history recovery.History) (recovery.Machine, error) {
 	m := &machine{trial: trial{number: cfg.Trial}}
 	m.in, m.out = recovery.Init[input, output](&m.Core, cfg, history.Incarnation)
-	m.determinants.turns = m.Pessimism == recovery.Optimistic && (len(m.in) > 1 || m.Timers) && cfg.Bug != bugs.NoDeterminants
+	interleaves := len(m.in) > 1 || m.Timers
+	m.determinants.turns = m.Pessimism == recovery.Optimistic && interleaves && cfg.Bug != bugs.NoDeterminants
 	if err := m.restore(history); err != nil {
 		return nil, fmt.Errorf("backtrack: restore %v: %w", cfg.Self, err)
 	}

@@ -30,7 +30,8 @@ type stateFlags struct {
 func (s *stateFlags) declare(f *flag.FlagSet) {
 	f.StringVar(&s.from, "from", "", "begin with the state and positions of this savepoint `file` or s3:// address; a log that has begun from it is resumed")
 	f.BoolVar(&s.noOutput, "no-output", false, "for debugging: sinks write nothing and sources release nothing; not with --dir or --keep")
-	f.StringVar(&s.saveDir, "savepoint-dir", "", "write savepoints into this `directory` or s3://bucket/prefix while the job runs")
+	f.StringVar(&s.saveDir, "savepoint-dir", "",
+		"write savepoints into this `directory` or s3://bucket/prefix while the job runs")
 	f.DurationVar(&s.saveEvery, "savepoint-every", time.Hour, "with --savepoint-dir, the interval")
 	f.IntVar(&s.saveKeep, "savepoint-keep", 0, "with --savepoint-dir, the `number` of files to keep (default: all)")
 	f.StringVar(&s.ifLost, "if-lost", "", "`what` to do if there is no log, but --savepoint-dir has backups: refuse, resume (from the newest) or empty; it has no effect with a log (default: refuse for s3://, else start empty and warn)")

@@ -17,7 +17,8 @@ type DivergedError struct {
 
 func (e *DivergedError) Error() string {
 	op := e.ID.Channel.Source.Operator
-	return fmt.Sprintf("operator %q is not deterministic%s: the tuples that %v sent before %v have checksum %08x, its target consumed %08x; "+
+	return fmt.Sprintf("operator %q is not deterministic%s: "+
+		"the tuples that %v sent before %v have checksum %08x, its target consumed %08x; "+
 		"keep its state in a state.Map or a snapshot, take time and chance from the context, or %s; %s",
 		op, among(e.Steps), e.ID.Channel.Source, e.ID, e.Got, e.Want, declareIt, sameZone)
 }

@@ -42,7 +42,8 @@ const (
 
 // Bugs lists all bugs that can be planted.
 var Bugs = slices.Concat([]Bug{PurgeTooEarly, EagerRemoval, NoTrial, LocalUnrecorded, Unlogged}, CoreBugs, TypedBugs, TimeBugs, TimerBugs, PartitionBugs, HandoverBugs, TroubleBugs,
-	[]Bug{lifecycle.OneLook, lifecycle.NoHold, lifecycle.OneProof}, StandbyBugs, bugs.Backtrack, ack.Bugs, AckerBugs, barrier.Bugs)
+	[]Bug{lifecycle.OneLook, lifecycle.NoHold, lifecycle.OneProof},
+	StandbyBugs, bugs.Backtrack, ack.Bugs, AckerBugs, barrier.Bugs)
 
 // Settings are chosen small, so that windows, bounds and cuts of frames matter.
 type Settings struct {

@@ -53,7 +53,9 @@ func archive(name string, at time.Time, content map[string]string) ([]byte, erro
 			if info.Mode()&0o100 != 0 {
 				mode = 0o755
 			}
-			head := tar.Header{Name: path.Join(name, packed), Mode: mode, Size: int64(len(text)), ModTime: at, Format: tar.FormatUSTAR}
+			head := tar.Header{
+				Name: path.Join(name, packed), Mode: mode, Size: int64(len(text)), ModTime: at, Format: tar.FormatUSTAR,
+			}
 			if err := out.WriteHeader(&head); err != nil {
 				return err
 			}
