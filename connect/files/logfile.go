@@ -75,7 +75,14 @@ type content struct {
 }
 
 // open opens the file, unless its path has become that of another.
-func (f *logFile) open() (*os.File, error) {
+func (f *logFile) open() (*os.File, error) { return f.openSame(false) }
+
+// openToRead is open for a reader, which may come long after the survey. By then a later archive may have both the
+// name and the inode, so an archive must be unchanged. A plain file may grow, and growingText checks its text.
+func (f *logFile) openToRead() (*os.File, error) { return f.openSame(f.packed) }
+
+// openSame opens the file if it has the inode that the survey saw, and if unchanged is set also its size and time.
+func (f *logFile) openSame(unchanged bool) (*os.File, error) {
 	file, err := openFile(f.real)
 	if absent(err) {
 		return nil, errMoved
@@ -86,22 +93,7 @@ func (f *logFile) open() (*os.File, error) {
 	if err == nil && inodeOf(f.real, info) != f.inode {
 		err = errMoved
 	}
-	if err != nil {
-		file.Close()
-		return nil, err
-	}
-	return file, nil
-}
-
-// openToRead is open for a reader, which may come long after the survey. By then a later archive may have both the
-// name and the inode, so an archive must be unchanged. A plain file may grow, and growingText checks its text.
-func (f *logFile) openToRead() (*os.File, error) {
-	file, err := f.open()
-	if err != nil || !f.packed {
-		return file, err
-	}
-	info, err := file.Stat()
-	if err == nil && (info.Size() != f.size || info.ModTime().UnixNano() != f.modified) {
+	if err == nil && unchanged && (info.Size() != f.size || info.ModTime().UnixNano() != f.modified) {
 		err = errMoved
 	}
 	if err != nil {
