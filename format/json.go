@@ -15,6 +15,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/internal/connector/source/reading"
 )
 
 // JSON is the format of values as encoding/json reads them, and as it writes them by their address
@@ -91,7 +92,7 @@ func (*jsonFormat[T]) NewEncoder() (Encoder[T], error) {
 	if err != nil {
 		return nil, err
 	}
-	return &jsonEncoder[T]{write, codec.UnwrittenInJSON(reflect.TypeFor[T](), "")}, nil
+	return &jsonEncoder[T]{write: write}, nil
 }
 
 // A splitter is what a generic decoder embeds in place of its core, whose other methods would be
@@ -112,15 +113,14 @@ func (d *jsonDecoder[T]) Decode(ctx context.Context, record []byte, v *T) error 
 
 type jsonEncoder[T any] struct {
 	write func(dst []byte, v any) (out []byte, plain bool, err error)
-	lost  error // the warning that is due at the first record, or nil
+	watch codec.JSONWatch
 }
 
 func (e *jsonEncoder[T]) Append(ctx context.Context, dst []byte, v *T) ([]byte, error) {
-	if e.lost != nil {
-		jsonWarnOfLoss(ctx, "written as", v, e.lost)
-		e.lost = nil
-	}
 	out, plain, err := e.write(dst, v)
+	if err == nil {
+		jsonWarnOfLoss(ctx, &e.watch, v)
+	}
 	if !plain {
 		jsonCheckWritten(ctx, out[len(dst):])
 	}
@@ -140,7 +140,7 @@ func (f jsonOptions) newReader(t reflect.Type) (*jsonReader, error) {
 	d := &jsonReader{
 		jsonFile: jsonFile{jsonOptions: f, objects: jsonObject(t) || len(f.wrappers) > 0},
 		doubts:   newJSONDoubts(t),
-		lost:     codec.UnreadInJSON(t),
+		lost:     reading.LossOf(t, "read from JSON", codec.UnreadInJSON(t)),
 		fast:     jsonAgreed(t, jsonReading),
 	}
 	if d.fast && len(f.wrappers) == 0 {
@@ -184,9 +184,9 @@ type jsonReader struct {
 	plain  plainReader
 	fast   bool
 	doubts jsonDoubts
-	lost   error // the warning that is due at the first record, or nil
-	ahead  int   // records that are split off, and not decoded
-	ended  bool  // no other follows them
+	lost   reading.Loss
+	ahead  int  // records that are split off, and not decoded
+	ended  bool // no other follows them
 }
 
 // Split notes where a file ends. Only a warning depends on that.
@@ -204,10 +204,7 @@ func (d *jsonReader) decode(ctx context.Context, record []byte, v any) error {
 	if d.ahead--; d.records != nil && !d.inFile {
 		return bolt.Permanent(errors.New("format.JSONRecords reads only files: decode a message into a struct with a slice, and divide that with stream.FlatMap"))
 	}
-	if d.lost != nil {
-		jsonWarnOfLoss(ctx, "read from", v, d.lost)
-		d.lost = nil
-	}
+	d.lost.Tell(ctx)
 	if len(record) > d.maxBytes {
 		limit := sizes.LimitOf(ctx)
 		if limit == 0 || d.limited {

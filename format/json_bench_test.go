@@ -42,4 +42,11 @@ func BenchmarkJSON(b *testing.B) {
 	encoder := must.Get(format.JSON[jsonOrder]().NewEncoder())
 	run("encode", func() (err error) { out, err = encoder.Append(ctx, out[:0], v); return err })
 	run("encode-standard", func() (err error) { out, err = json.Marshal(v); return err })
+	var object map[string]any
+	must.Do(b, json.Unmarshal(jsonOrderRecord, &object))
+	untyped := must.Get(format.JSON[map[string]any]().NewEncoder())
+	run("encode-untyped", func() (err error) {
+		out, err = untyped.Append(ctx, out[:0], &object)
+		return err
+	})
 }

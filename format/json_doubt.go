@@ -12,6 +12,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/connector/source/reading"
 )
 
@@ -140,9 +141,12 @@ func jsonNear(a, b string) bool {
 	return a == b || long && slip && !strings.ContainsAny(a+b, "0123456789")
 }
 
-// jsonWarnOfLoss warns that JSON loses fields of the type that v points to.
-func jsonWarnOfLoss(ctx context.Context, how string, v any, fields error) {
-	reading.WarnOnce(ctx, fmt.Sprintf("%v loses data when it is %s JSON", reflect.TypeOf(v).Elem(), how), fields)
+// jsonWarnOfLoss warns if the value at an address has been written without some of its data.
+func jsonWarnOfLoss(ctx context.Context, watch *codec.JSONWatch, v any) {
+	if lost := watch.Lost(v, ""); lost != nil {
+		what := fmt.Sprintf("%v loses data when it is written as JSON", reflect.TypeOf(v).Elem())
+		reading.TaskOf(ctx).Warn(what, lost)
+	}
 }
 
 // jsonCheckWritten warns of the escape that stands for an invalid byte. A valid U+FFFD has none.

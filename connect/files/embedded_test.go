@@ -3,6 +3,7 @@ package files
 import (
 	"encoding/hex"
 	"math/big"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -63,9 +64,50 @@ func TestJSONLosesNoField(t *testing.T) {
 		time.Time
 		Cache int `json:"-"`
 	}
-	line := must.Get(must.Get(jsonOf[sum]())(nil, sum{*big.NewInt(7)}))
-	line = must.Get(must.Get(jsonOf[only]())(line, only{}))
+	line := must.Get(must.Get(jsonOf[sum](new(options)))(nil, sum{*big.NewInt(7)}))
+	line = must.Get(must.Get(jsonOf[only](new(options)))(line, only{}))
 	if want := `{"N":7}"0001-01-01T00:00:00Z"`; string(line) != want {
 		t.Errorf("%s, want %s", line, want)
 	}
+}
+
+// warnsIfLost writes two different values. A warning must come exactly if their lines are equal.
+func warnsIfLost[T any](t *testing.T, json bool, a, b T) {
+	t.Helper()
+	warned := false
+	o := &options{json: json, warned: new(atomic.Bool), warn: func(string) { warned = true }}
+	write := must.Get(formatterOf[T](o))
+	first, second := must.Get(write(nil, a)), must.Get(write(nil, b))
+	if lost := string(first) == string(second); lost != (warned || o.unwritten != nil) {
+		t.Errorf("%T is written as %q and %q; warned: %t, %v", a, first, second, warned, o.unwritten)
+	}
+}
+
+func TestNoFieldIsLostInSilence(t *testing.T) {
+	type (
+		Day     time.Time
+		base    struct{ M int }
+		withDay struct {
+			Day
+			N int
+		}
+		withTime struct {
+			time.Time
+			N int
+		}
+		withPointer struct {
+			*base
+			N int
+		}
+	)
+	at := time.Unix(1, 0)
+	for _, json := range []bool{false, true} {
+		warnsIfLost(t, json, withDay{}, withDay{Day: Day(at)})
+		warnsIfLost(t, json, withPointer{}, withPointer{base: &base{1}})
+		warnsIfLost(t, json, time.Time{}, at)
+		warnsIfLost(t, json, big.NewInt(1), big.NewInt(2))
+	}
+	warnsIfLost(t, false, withTime{}, withTime{Time: at})
+	warnsIfLost[any](t, true, Day{}, Day(at))
+	warnsIfLost[any](t, true, time.Time{}, at)
 }

@@ -29,9 +29,9 @@ func formatterOf[T any](o *options) (formatter[T], error) {
 		return nil, fmt.Errorf("Format was given a %T, and the values of this sink are of type %v: give it a func([]byte, %[2]v) []byte",
 			o.format, reflect.TypeFor[T]())
 	case o.json:
-		o.unwritten = codec.UnwrittenInJSON(reflect.TypeFor[T](), "")
-		return jsonOf[T]()
+		return jsonOf[T](o)
 	}
+	o.unwritten = withoutColumn(reflect.TypeFor[T]())
 	return tabbed[T](o)
 }
 
@@ -204,6 +204,17 @@ func columnsOf(v reflect.Value, field string) ([]column, error) {
 	return columns, nil
 }
 
+// withoutColumn names the embedded fields of a type that have data but no column. It returns nil if there are none.
+func withoutColumn(t reflect.Type) error {
+	isColumn := func(f reflect.StructField) bool {
+		return hasText(f.Type) && !hidesFields(f.Type) && (f.IsExported() || hidesFields(t))
+	}
+	if isColumn(reflect.StructField{Type: t}) {
+		return nil
+	}
+	return codec.Mapping{Whole: isColumn, SkipsPointers: true}.Lost(t, "")
+}
+
 // hidesFields reports whether the text form of a struct is that of an embedded field, such as a time, and so lacks its other fields.
 func hidesFields(t reflect.Type) bool {
 	return (codec.Hides(t, "AppendText") || codec.Hides(t, "MarshalText")) && !ownText(t)
@@ -290,17 +301,33 @@ func marshaled(m encoding.TextMarshaler) column {
 }
 
 // jsonOf returns a formatter that appends a value as encoding/json writes it.
-func jsonOf[T any]() (formatter[T], error) {
+func jsonOf[T any](o *options) (formatter[T], error) {
 	if err := jsonable(reflect.TypeFor[T]()); err != nil {
 		return nil, fmt.Errorf("%v cannot be written as JSON: %w: give the sink files.Format", reflect.TypeFor[T](), err)
 	}
+	write := o.watchedJSON()
 	if codec.LostInJSON(reflect.TypeFor[T](), false) == nil {
-		return func(dst []byte, v T) ([]byte, error) { return appendJSON(dst, v) }, nil
+		return func(dst []byte, v T) ([]byte, error) { return write(dst, v) }, nil
 	}
 	if err := codec.LostInJSON(reflect.TypeFor[T](), true); err != nil {
 		return nil, fmt.Errorf("%v cannot be written as JSON: %w, or give the sink files.Format", reflect.TypeFor[T](), err)
 	}
-	return func(dst []byte, v T) ([]byte, error) { return appendJSON(dst, &v) }, nil
+	return func(dst []byte, v T) ([]byte, error) { return write(dst, &v) }, nil
+}
+
+// watchedJSON returns an appendJSON that warns of the data which it leaves out.
+func (o *options) watchedJSON() func(dst []byte, v any) ([]byte, error) {
+	var watch codec.JSONWatch
+	return func(dst []byte, v any) ([]byte, error) {
+		dst, err := appendJSON(dst, v)
+		if err != nil || o.warn == nil {
+			return dst, err
+		}
+		if lost := watch.Lost(v, ""); lost != nil {
+			o.warn("files.JSON loses data: " + lost.Error())
+		}
+		return dst, nil
+	}
 }
 
 // jsonable returns why no value of a type can be written as JSON, with the name of the field if it is one of a struct.

@@ -100,8 +100,8 @@ func (o *output) Prepare(ctx bolt.Context) error {
 	o.Attach(ctx, o.kind(), o)
 	o.names = o.namesFor(o.series())
 	o.state.Part, o.warn = 1, o.Notice
-	if o.unwritten != nil && !o.warned.Swap(true) {
-		o.Notice("files.JSON loses data: " + o.unwritten.Error())
+	if o.unwritten != nil {
+		o.Notice("the default format of the file sink loses data: " + o.unwritten.Error())
 	}
 	if o.every > 0 && o.Unreachable() {
 		o.Notice("RollEvery cannot end a part while no values come, since a wrapper gives the file sink a context of its own: pass on the one that Prepare gets")

@@ -26,7 +26,7 @@ type options struct {
 	extend    bool              // FormatExtension was given
 	warn      func(text string) // see watchTabs; nil until the task is prepared
 	warned    *atomic.Bool      // by any task of this process
-	unwritten error             // names the fields that JSON does not write; may be nil
+	unwritten error             // names the fields that the default format does not write; may be nil
 	json      bool
 	format    any // a func(dst []byte, v V) []byte; nil: the default
 	buffer    int // bytes that are gathered for one write

@@ -13,6 +13,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect"
 	"github.com/askback/askback/internal/connector/sink"
+	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/table"
@@ -37,11 +38,12 @@ func (m mirror[T]) NewKey() func([]byte, T) ([]byte, error) {
 		keys, err = m.of.key(rules.Latest)
 	}
 	value := new(T)
+	ctx := reading.Logging()
 	return func(dst []byte, row T) ([]byte, error) {
 		if *value = row; err != nil {
 			return dst, err
 		}
-		dst, keyed, err := keys(context.Background(), dst, value, false)
+		dst, keyed, err := keys(ctx, dst, value, false)
 		if err == nil && !keyed {
 			err = errors.New("kafka: the key of a row is nil: give each row of a mirror a key")
 		}

@@ -4,6 +4,7 @@ package kafka_test
 
 import (
 	"fmt"
+	"log"
 	"maps"
 	"math/rand/v2"
 	"os"
@@ -207,4 +208,20 @@ func TestMirrorRemedies(t *testing.T) {
 		await(map[string]string{"a": "1", "b": "3"})
 		r.stop()
 	})
+}
+
+// A mirror encodes its keys outside of the sink's task.
+func TestMirrorWarnsOfLostKeyFields(t *testing.T) {
+	type Day time.Time
+	type key struct{ On Day }
+	var logged strings.Builder
+	defer log.SetOutput(log.Writer())
+	log.SetOutput(&logged)
+	sink := kafka.Sink(kafka.Config{}, format.Text(), "out")
+	keyOf := kafka.Mirror(kafka.WithKey(sink, format.JSON[key](), func(string) key { return key{} })).NewKey()
+	must.Get(keyOf(nil, "a"))
+	must.Get(keyOf(nil, "b"))
+	if strings.Count(logged.String(), "field On ") != 1 {
+		t.Errorf("the log has %q", &logged)
+	}
 }

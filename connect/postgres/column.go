@@ -30,6 +30,8 @@ type columnType struct {
 	bare     string // that without domains and modifiers. A cast to declared would cut a long text
 	location *time.Location
 	library  *pgtype.Map
+
+	wroteJSON func(v any) // gets each value that has been written as a document; may be nil
 }
 
 // typesQuery follows the type of each column of the table $1 through domains and arrays.
@@ -192,6 +194,9 @@ func (c columnType) plain(v reflect.Value) (any, error) {
 		return text, nil
 	}
 	text, err := jsonOf(v)
+	if err == nil && c.wroteJSON != nil {
+		c.wroteJSON(methodsOf(v))
+	}
 	return c.text(text), err
 }
 

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/askback/askback/internal/testkit/must"
 )
 
 // columnsFor returns the names of a type's columns, or why it has none.
@@ -61,6 +63,11 @@ func TestEmbeddedFormLosesNoField(t *testing.T) {
 // A warning comes exactly if the column's value lacks the time.
 func TestWarnsOfLostFields(t *testing.T) {
 	type Day time.Time
+	type V Day
+	type embedding struct {
+		V
+		N int
+	}
 	at := time.Unix(0, 0).UTC()
 	document := columnType{oid: pgtype.JSONBOID}
 	for _, c := range []struct {
@@ -70,6 +77,9 @@ func TestWarnsOfLostFields(t *testing.T) {
 	}{
 		{&cell[[]Day]{[]Day{Day(at)}}, document, 1},
 		{&cell[cell[Day]]{cell[Day]{Day(at)}}, columnType{textual: true}, 1},
+		{&cell[any]{map[string]any{"on": Day(at)}}, document, 1},
+		{&embedding{V: V(at)}, document, 1},
+		{&cell[any]{Day(at)}, document, 0},
 		{&cell[[]time.Time]{[]time.Time{at}}, document, 0},
 		{&cell[Day]{Day(at)}, document, 0},
 		{&cell[[]Day]{[]Day{Day(at)}}, columnType{textual: true, array: true}, 0},
@@ -79,11 +89,12 @@ func TestWarnsOfLostFields(t *testing.T) {
 		row := &values{place: reflect.ValueOf(c.row).Elem()}
 		check(t, row.derive(&config))
 		var warnings string
+		var value any
 		for range 2 {
-			row.warnOfLoss(&config, []columnType{c.column}, func(text string) { warnings += text })
+			types := []columnType{c.column}
+			row.warnOfLoss(&config, types, func(text string) { warnings += text })
+			value = must.Get(types[0].field(row.columns[0]))
 		}
-		value, err := c.column.field(row.columns[0])
-		check(t, err)
 		kept := strings.Contains(fmt.Sprint(value), "1970")
 		if strings.Count(warnings, "field V") != c.want || kept != (c.want == 0) {
 			t.Errorf("%T is written as %v, with the warnings %q", c.row, value, warnings)

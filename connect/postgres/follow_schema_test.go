@@ -288,3 +288,21 @@ func TestFollowGoesOnAfterARowIsCorrected(t *testing.T) {
 	w.exec("INSERT INTO things SELECT g, 1 FROM generate_series(2, 20000) g", "DELETE FROM things WHERE id > 1", "UPDATE things SET n = 2")
 	w.start(declare).shows(v, query)
 }
+
+func TestFollowAndMirrorWarnOfLostFields(t *testing.T) {
+	suite.System(t)
+	type Day time.Time
+	type row struct {
+		ID, N int64
+		Day
+	}
+	w := newWorld(t, pairs+publish+";CREATE TABLE m (LIKE t INCLUDING ALL)")
+	j := w.start(func(db *postgres.Database) { mirrorTo(w, postgres.Table[row](db, "t")) })
+	j.answers("SELECT sum(n) FROM m", w.ask("SELECT sum(n) FROM t"))
+	j.stop()
+	for _, warning := range []string{"loses data when it is read from table", "a row loses data: field Day "} {
+		if !strings.Contains(w.said.String(), warning) {
+			t.Errorf("the log lacks %q:\n%s", warning, &w.said)
+		}
+	}
+}

@@ -12,8 +12,6 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/jackc/pgx/v5/pgtype"
-
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/connector/gather"
@@ -111,9 +109,10 @@ func (w *heldWriter[T]) Write(ctx context.Context, v T) error {
 
 // values makes rows of structs. Each is copied to one place, whose fields the columns read.
 type values struct {
-	place   reflect.Value
-	columns []reflect.Value
-	checked bool // by warnOfLoss
+	place    reflect.Value
+	columns  []reflect.Value
+	unmapped error             // names the fields that have no column, until warnOfLoss has told it
+	watches  []codec.JSONWatch // of the columns
 }
 
 // derive finds the field of each column, and the columns if the Config names none.
@@ -134,6 +133,7 @@ func (f *values) derive(c *Config) error {
 	}
 	var chosen []typedColumn
 	if len(c.Columns) == 0 {
+		f.unmapped = unmapped(typ)
 		if chosen = found; len(found) == 0 {
 			return refuse("it has no exported field")
 		}
@@ -206,7 +206,7 @@ func columnsOf(v reflect.Value) (columns []typedColumn, err error) {
 		switch {
 		case tag == "-":
 			continue
-		case f.Anonymous && tag == "" && f.Type.Kind() == reflect.Struct && (!hasForm(at) || hidesFields(f.Type)):
+		case inlined(f, at):
 			inner, err := columnsOf(at)
 			if err != nil {
 				return nil, err
@@ -224,6 +224,12 @@ func columnsOf(v reflect.Value) (columns []typedColumn, err error) {
 		columns = append(columns, typedColumn{name: tag, field: f.Name, place: at})
 	}
 	return columns, nil
+}
+
+// inlined reports whether the field at a place is a struct whose fields count as those of the row.
+func inlined(f reflect.StructField, at reflect.Value) bool {
+	embedded := f.Anonymous && f.Tag.Get("db") == "" && f.Type.Kind() == reflect.Struct
+	return embedded && (!hasForm(at) || hidesFields(f.Type))
 }
 
 // hidesFields reports whether a struct would be written by the method of an embedded field, without its other fields.
@@ -248,36 +254,6 @@ func lost(t reflect.Type, above ...reflect.Type) error {
 		return lost(t.Elem(), append(above, t)...)
 	}
 	return codec.LostInJSON(t, true)
-}
-
-// warnOfLoss warns once of the fields that are missing from the JSON in their columns.
-func (f *values) warnOfLoss(c *Config, types []columnType, warn func(string)) {
-	if f.checked {
-		return
-	}
-	f.checked = true
-	for i, place := range f.columns {
-		if err := types[i].unwritten(place.Type(), c.Columns[i].Field); err != nil {
-			warn(fmt.Sprintf("postgres: table %s: column %q loses data in JSON: %v", c.Table, c.Columns[i].Name, err))
-		}
-	}
-}
-
-// unwritten is codec.UnwrittenInJSON for the types that columnType.value writes as JSON.
-func (c columnType) unwritten(t reflect.Type, field string, above ...reflect.Type) error {
-	document := c.oid == pgtype.JSONOID || c.oid == pgtype.JSONBOID
-	switch {
-	case !document && !c.textual, slices.Contains(above, t):
-		return nil
-	case hasForm(reflect.New(t).Elem()), t.ConvertibleTo(timeType):
-		return nil
-	case t.Kind() == reflect.Pointer:
-		return c.unwritten(t.Elem(), field, append(above, t)...)
-	case c.array && (t.Kind() == reflect.Slice || t.Kind() == reflect.Array):
-		c.array = !document // in an array of text, an inner list is a further dimension
-		return c.unwritten(t.Elem(), field, append(above, t)...)
-	}
-	return codec.UnwrittenInJSON(t, field)
 }
 
 // writable reports whether values of the type of a zero value can be written.

@@ -317,6 +317,12 @@ func (p *planner) record(w, r *node, t reflect.Type, members []member) (_ reader
 		}
 		steps = append(steps, fill)
 	}
+	if warn := p.lossWarning(t); warn != nil {
+		steps = append(steps, func(in *input, _ reflect.Value) error {
+			warn(in.ctx)
+			return nil
+		})
+	}
 	object := isMap(t)
 	return func(in *input, v reflect.Value) error {
 		if in.depth++; in.depth > maxDepth {

@@ -66,19 +66,15 @@ func inlined(f reflect.StructField) bool {
 	return f.Anonymous && tag[0] == "" || slices.Contains(tag[1:], "inline")
 }
 
-// opaqueEmbedded describes the inlined fields of a struct that have data but add no member, such as a time.Time.
-func opaqueEmbedded(t reflect.Type, above []reflect.Type) (lost []string) {
-	for f := range t.Fields() {
-		inner := baseOf(f.Type)
-		switch {
-		case !inlined(f) || slices.Contains(above, inner):
-		case f.IsExported() && codec.Opaque(inner):
-			lost = append(lost, fmt.Sprintf("the embedded field %s of %v has no exported fields", f.Name, t))
-		default:
-			lost = append(lost, opaqueEmbedded(inner, append(above, t))...)
-		}
+// lossWarning returns the warning of a struct that has data which no member holds, such as an embedded time.Time, or
+// nil. The members are planned, and so checked, on their own.
+func (p *planner) lossWarning(t reflect.Type) func(context.Context) {
+	isMember := func(f reflect.StructField) bool { return f.IsExported() && !inlined(f) }
+	lost := codec.Mapping{Tag: "avro", Whole: isMember}.Lost(t, p.member.name)
+	if lost == nil {
+		return nil
 	}
-	return lost
+	return warning("Avro loses data: %w", lost)
 }
 
 func memberNamed(members []member, name string) *member {

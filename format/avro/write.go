@@ -8,12 +8,9 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/askback/askback/internal/codec"
 )
 
 // A writer appends a value. Ctx is only for warnings.
@@ -128,19 +125,10 @@ func (p *planner) defaultOf(f field) (value []byte, err error) {
 
 // warnOfLoss adds a warning to the writer of a struct whose data, or that of a struct that it embeds, is unexported.
 func (p *planner) warnOfLoss(write writer, t reflect.Type) writer {
-	lost := opaqueEmbedded(t, nil)
-	if len(lost) == 0 && codec.Opaque(t) {
-		what := "the value"
-		if p.member.name != "" {
-			what = "field " + p.member.name
-		}
-		lost = append(lost, fmt.Sprintf("%s holds a %v, which has no exported fields", what, t))
-	}
-	if len(lost) == 0 {
+	warn := p.lossWarning(t)
+	if warn == nil {
 		return write
 	}
-	warn := warning("Avro loses data: %s: "+
-		"use a named field of type time.Time or string, or a struct with exported fields", strings.Join(lost, "; "))
 	return func(ctx context.Context, dst []byte, v reflect.Value, depth int) ([]byte, error) {
 		warn(ctx)
 		return write(ctx, dst, v, depth)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/askback/askback/format"
 	"github.com/askback/askback/format/internal/framing"
+	"github.com/askback/askback/internal/connector/source/reading"
 )
 
 // Format returns the format of Parquet files whose rows are values of the struct T. It is for files, not for messages.
@@ -106,7 +107,8 @@ func (f *typed[T]) NewDecoder() (format.Decoder[T], error) {
 	if err != nil {
 		return nil, fmt.Errorf("%v cannot be read from Parquet: %w", reflect.TypeFor[T](), err)
 	}
-	return typedDecoder[T]{&decoder{of: of}}, nil
+	lost := reading.LossOf(of.t, "read from Parquet", lostFields(of.t, false))
+	return typedDecoder[T]{&decoder{of: of, lost: lost}}, nil
 }
 
 type typedDecoder[T any] struct{ *decoder }

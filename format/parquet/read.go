@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/stored"
 )
 
@@ -19,6 +20,7 @@ type decoder struct {
 	of   *field
 	read reader // nil before the header
 	row  stored.Reader
+	lost reading.Loss
 
 	dated []*node // the leaves of another calendar
 }
@@ -47,6 +49,7 @@ func (d *decoder) decode(ctx context.Context, record []byte, v reflect.Value) er
 	if d.read == nil {
 		return bolt.Permanent(errWhole)
 	}
+	d.lost.Tell(ctx)
 	d.row = stored.Reader{B: record}
 	v.SetZero()
 	err := d.read(&d.row, v)

@@ -88,6 +88,14 @@ func describe(t reflect.Type, writing bool) (*field, error) {
 	return f, f.classify(writing, nil)
 }
 
+// lostFields names the embedded fields of a row that have data but no column. It returns nil if there are none.
+func lostFields(t reflect.Type, writing bool) error {
+	isColumn := func(f reflect.StructField) bool {
+		return f.IsExported() && (classes[f.Type] != isUnfit || hasText(f.Type, writing))
+	}
+	return codec.Mapping{Tag: "parquet", Whole: isColumn}.Lost(t, "")
+}
+
 func classOf(t reflect.Type) class {
 	switch k, zero := t.Kind(), reflect.Zero(t); {
 	case classes[t] != isUnfit:

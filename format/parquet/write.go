@@ -30,6 +30,7 @@ type encoder struct {
 	text   []byte // of the value at hand
 	cut    *field // the first whose time has lost digits without its tag's word
 	warned bool
+	lost   reading.Loss
 }
 
 // A writer appends a value, which is addressable.
@@ -44,6 +45,7 @@ func newEncoder(t reflect.Type, o options) (*encoder, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%v cannot be written as Parquet: %w", t, err)
 	}
+	e.lost = reading.LossOf(t, "written as Parquet", lostFields(t, true))
 	e.header = header{o, root}.append(nil)
 	return e, o.check()
 }
@@ -52,6 +54,7 @@ func newEncoder(t reflect.Type, o options) (*encoder, error) {
 func (e *encoder) AppendHeader(dst []byte) []byte { return append(dst, e.header...) }
 
 func (e *encoder) append(ctx context.Context, dst []byte, v reflect.Value) ([]byte, error) {
+	e.lost.Tell(ctx)
 	out, err := e.write(dst, v)
 	if err != nil {
 		return dst, err

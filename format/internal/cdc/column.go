@@ -11,6 +11,9 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+
+	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/internal/connector/source/reading"
 )
 
 // A column is a field of a row.
@@ -28,8 +31,7 @@ func columnsOf(row reflect.Type) (all []column, err error) {
 	var whole []int // the index of the last field that is one column, or left out
 	for _, f := range reflect.VisibleFields(row) {
 		tag := f.Tag.Get("db")
-		if whole != nil && len(f.Index) > len(whole) && slices.Equal(f.Index[:len(whole)], whole) ||
-			f.Anonymous && tag == "" && f.Type.Kind() == reflect.Struct && !hasForm(f.Type) {
+		if whole != nil && len(f.Index) > len(whole) && slices.Equal(f.Index[:len(whole)], whole) || inlined(f) {
 			continue
 		}
 		if whole = f.Index; tag == "-" || !f.IsExported() {
@@ -58,6 +60,21 @@ func columnsOf(row reflect.Type) (all []column, err error) {
 		all = append(all, c)
 	}
 	return all, nil
+}
+
+// lossOf returns the warning of the fields of a row that no column can fill.
+func lossOf(row reflect.Type, columns []column) reading.Loss {
+	isColumn := func(f reflect.StructField) bool { return f.IsExported() && !inlined(f) }
+	lost := codec.Mapping{Tag: "db", Whole: isColumn, SkipsPointers: true}.Lost(row, "")
+	for _, c := range columns {
+		lost = errors.Join(lost, codec.UnreadInColumn(row.FieldByIndex(c.index).Type, c.field))
+	}
+	return reading.LossOf(row, "read from Debezium", lost)
+}
+
+// inlined reports whether a field is a struct whose fields count as those of the row.
+func inlined(f reflect.StructField) bool {
+	return f.Anonymous && f.Tag.Get("db") == "" && f.Type.Kind() == reflect.Struct && !hasForm(f.Type)
 }
 
 // snake returns a Go name as the PostgreSQL connector does: UserID is user_id, HTTPCode http_code.

@@ -13,6 +13,7 @@ import (
 	"strconv"
 
 	"github.com/askback/askback/format"
+	"github.com/askback/askback/internal/connector/source/reading"
 )
 
 // A Schema is one of Kafka Connect, as its JsonConverter writes it. The zero value is an unknown one.
@@ -59,7 +60,7 @@ func (changes[C]) NewEncoder() (format.Encoder[C], error) {
 func (f changes[C]) NewDecoder() (format.Decoder[C], error) {
 	columns, err1 := columnsOf(f.row)
 	read, err2 := f.reader()
-	return typed[C]{&decoder{columns, read}}, cmp.Or(err1, err2)
+	return typed[C]{&decoder{columns, read, lossOf(f.row, columns)}}, cmp.Or(err1, err2)
 }
 
 type typed[C any] struct{ *decoder }
@@ -76,9 +77,11 @@ func (d typed[C]) DecodeWithID(ctx context.Context, id, record []byte, v *C) err
 type decoder struct {
 	columns []column
 	read    Reader
+	lost    reading.Loss
 }
 
 func (d *decoder) decode(ctx context.Context, id, record []byte, v any) error {
+	d.lost.Tell(ctx)
 	schema, value, err := d.read(ctx, id, record)
 	if err != nil {
 		return err

@@ -16,6 +16,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/base/sizes"
+	source "github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/stored/rules"
 )
 
@@ -39,6 +40,7 @@ type Decoder struct {
 	short  bool    // the row lacks cells
 	nulls  bool    // Split has skipped a row that may be one of NULLs
 	told   Doubt   // no result depends on it
+	lost   source.Loss
 
 	splitsLong bool
 	decodes    bool // limit and earlier are set
@@ -49,7 +51,8 @@ type Decoder struct {
 // NewDecoder returns a decoder into the struct at an address, or why its type or the options cannot work.
 func NewDecoder(o Options, value any) (*Decoder, error) {
 	fields, t, err := o.layout(value, unmarshaler)
-	return &Decoder{Options: o, table: t, fields: fields, clock: newClock(&o)}, err
+	lost := lossOf(value, "read from CSV", unmarshaler)
+	return &Decoder{Options: o, table: t, fields: fields, clock: newClock(&o), lost: lost}, err
 }
 
 // Read is decode, with the checks of the whole record.
@@ -58,6 +61,7 @@ func (d *Decoder) Read(ctx context.Context, record []byte) error {
 		return bolt.Permanent(errors.New("format.CSV: a record that is not in a file has no header: name its columns with format.Columns"))
 	}
 	if !d.decodes {
+		d.lost.Tell(ctx)
 		d.decodes, d.limit = true, sizes.LimitOf(ctx)
 		d.earlier = rules.FromContext(ctx).CSVHasOneDialect()
 		d.clock.refuses = d.clock.gap && !d.earlier

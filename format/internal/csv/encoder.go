@@ -15,6 +15,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/askback/askback/internal/base/sizes"
+	source "github.com/askback/askback/internal/connector/source/reading"
 )
 
 // An Encoder encodes rows, on one goroutine. A Decoder with the same options reads them as the
@@ -24,6 +25,7 @@ type Encoder struct {
 	*table
 	text   []byte // of a cell
 	number number
+	lost   source.Loss
 }
 
 // NewEncoder returns an encoder of the struct at an address, or why its type or the options cannot work.
@@ -35,7 +37,7 @@ func NewEncoder(o Options, value any) (*Encoder, error) {
 			err = fmt.Errorf("format.CSV: the header %s needs quotes: rename the columns, or leave out format.Quotes(false)", list(t.names))
 		}
 	}
-	return &Encoder{Options: o, table: t}, err
+	return &Encoder{Options: o, table: t, lost: lossOf(value, "written as CSV", marshaler)}, err
 }
 
 // AppendHeader implements format.FileEncoder.
@@ -71,6 +73,7 @@ func (t *table) appendNames(quote bool) (line []byte) {
 // AppendRow appends the value. A row that a decoder would doubt has all its cells in quotes: one
 // that looks like a header, like several rows, or like an empty one.
 func (e *Encoder) AppendRow(ctx context.Context, dst []byte) ([]byte, error) {
+	e.lost.Tell(ctx)
 	row, doubtful, err := e.appendCells(dst, false)
 	if err == nil && (doubtful || e.isEmpty(row[len(dst):]) || e.marked(row[len(dst):])) {
 		row, _, err = e.appendCells(row[:len(dst)], true)

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/askback/askback/internal/codec"
+	source "github.com/askback/askback/internal/connector/source/reading"
 )
 
 // A kind is how the cells of a field are read and written.
@@ -70,6 +71,16 @@ func fieldsOf(place reflect.Value, needed reflect.Type) ([]*field, error) {
 		return nil, fmt.Errorf("format.CSV[%v]: the struct has no exported field", place.Type())
 	}
 	return fields, nil
+}
+
+// lossOf returns the warning of the embedded fields that have data but no column, in the struct at an address.
+func lossOf(value any, how string, needed reflect.Type) source.Loss {
+	isCell := func(f reflect.StructField) bool {
+		k, _ := kindOf(f.Type, needed)
+		return k != 0
+	}
+	t := reflect.TypeOf(value).Elem()
+	return source.LossOf(t, how, codec.Mapping{Tag: "csv", Whole: isCell}.Lost(t, ""))
 }
 
 // appendFields appends the fields of a struct; outer has the beginnings of their names and paths.

@@ -12,7 +12,8 @@ type Target struct {
 	Table  string // as SQL
 	Type   reflect.Type
 	Fields []Field
-	Stream bool // it passes changes on, and keeps no rows
+	Stream bool  // it passes changes on, and keeps no rows
+	Unread error // names the fields of Type that no column can fill; may be nil
 }
 
 func (t *Target) id() uint32 { return checksum(t.Step, t.Stream) }

@@ -2,11 +2,13 @@ package follow
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/askback/askback/connect"
+	"github.com/askback/askback/internal/connector/source/reading"
 )
 
 const (
@@ -62,6 +64,11 @@ func (r *reader) open(ctx context.Context) (err error) {
 	}
 	if strings.Contains(r.server.Synchronous, "*") {
 		warn(ctx, "synchronous_standby_names has a *, so the server may take this source for a standby that has a commit: name the standbys")
+	}
+	for _, t := range r.Targets {
+		if t.Unread != nil {
+			reading.WarnOnce(ctx, fmt.Sprintf("%v loses data when it is read from table %s", t.Type, t.Table), t.Unread)
+		}
 	}
 	return r.nameSlot(ctx)
 }

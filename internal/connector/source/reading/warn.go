@@ -2,7 +2,10 @@ package reading
 
 import (
 	"context"
+	"log/slog"
+	"reflect"
 	"sync"
+	"time"
 )
 
 type toldKey struct{}
@@ -17,3 +20,30 @@ func WarnOnce(ctx context.Context, what string, cause error) {
 	}
 	TaskOf(ctx).Warn(what, cause)
 }
+
+// A Loss is the warning that a format loses fields of a type. A decoder or an encoder knows it when it is made, but
+// has a task to tell only at its first record. The zero value tells nothing.
+type Loss struct {
+	what   string
+	fields error
+}
+
+// LossOf returns the warning for a type. How is such as "read from JSON". Fields names those that are lost, or is nil.
+func LossOf(t reflect.Type, how string, fields error) Loss {
+	return Loss{t.String() + " loses data when it is " + how, fields}
+}
+
+// Tell warns at the first call.
+func (l *Loss) Tell(ctx context.Context) {
+	if l.fields != nil {
+		WarnOnce(ctx, l.what, l.fields)
+		l.fields = nil
+	}
+}
+
+// Logging returns a context for calls of a format that get none from their task. Its warnings go to the process's log.
+func Logging() context.Context { return WithTask(context.Background(), logging{alone{time.Now()}}) }
+
+type logging struct{ alone }
+
+func (logging) Warn(what string, cause error) { slog.Warn(what + ": " + cause.Error()) }

@@ -1,0 +1,47 @@
+package postgres
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+
+	"github.com/askback/askback/connect/postgres/internal/follow"
+	"github.com/askback/askback/internal/codec"
+)
+
+// unmapped names the embedded fields of a row that have data but no column. It returns nil if there are none.
+func unmapped(row reflect.Type) error {
+	isColumn := func(f reflect.StructField) bool {
+		return f.IsExported() && !inlined(f, reflect.New(f.Type).Elem())
+	}
+	return codec.Mapping{Tag: "db", Whole: isColumn, SkipsPointers: true}.Lost(row, "")
+}
+
+// unread names the fields of a followed table's rows that no column can fill. It returns nil if there are none.
+func unread(t follow.Target) error {
+	lost := unmapped(t.Type)
+	for _, f := range t.Fields {
+		lost = errors.Join(lost, codec.UnreadInColumn(f.Type, f.Name))
+	}
+	return lost
+}
+
+// warnOfLoss warns of the fields that have no column, and has the types warn of data that their JSON lacks.
+// It is called for each new connection, and repeats no warning.
+func (f *values) warnOfLoss(c *Config, types []columnType, warn func(string)) {
+	if f.unmapped != nil {
+		warn(fmt.Sprintf("postgres: table %s: a row loses data: %v", c.Table, f.unmapped))
+		f.unmapped = nil
+	}
+	if f.watches == nil {
+		f.watches = make([]codec.JSONWatch, len(f.columns))
+	}
+	for i := range f.watches {
+		column := c.Columns[i]
+		types[i].wroteJSON = func(v any) {
+			if lost := f.watches[i].Lost(v, column.Field); lost != nil {
+				warn(fmt.Sprintf("postgres: table %s: column %q loses data in JSON: %v", c.Table, column.Name, lost))
+			}
+		}
+	}
+}
