@@ -140,7 +140,7 @@ func (f jsonOptions) newReader(t reflect.Type) (*jsonReader, error) {
 	d := &jsonReader{
 		jsonFile: jsonFile{jsonOptions: f, objects: jsonObject(t) || len(f.wrappers) > 0},
 		doubts:   newJSONDoubts(t),
-		lost:     reading.LossOf(t, "read from JSON", codec.UnreadInJSON(t)),
+		lost:     reading.LossOf(t, "read from JSON", codec.UnreadInJSON(t, "")),
 		fast:     jsonAgreed(t, jsonReading),
 	}
 	if d.fast && len(f.wrappers) == 0 {

@@ -58,6 +58,11 @@ func TestJSONLosesNoField(t *testing.T) {
 	refused(t, Sink[struct{ All map[string][]*counted }]("x", JSON()), "files.counted "+hidden)
 	refused(t, Sink[dated]("x", JSON()), "files.dated "+hidden)
 	refused(t, Sink[map[string]big.Int]("x", JSON()), "big.Int would be written as {}")
+	type pointing struct {
+		*time.Time
+		N int
+	}
+	refused(t, Sink[pointing]("x", JSON()), "files.pointing "+hidden)
 
 	type sum struct{ N big.Int }
 	type only struct {

@@ -206,13 +206,14 @@ func columnsOf(v reflect.Value, field string) ([]column, error) {
 
 // withoutColumn names the embedded fields of a type that have data but no column. It returns nil if there are none.
 func withoutColumn(t reflect.Type) error {
-	isColumn := func(f reflect.StructField) bool {
-		return hasText(f.Type) && !hidesFields(f.Type) && (f.IsExported() || hidesFields(t))
+	isColumn := func(of reflect.Type, f reflect.StructField) bool {
+		return hasText(f.Type) && !hidesFields(f.Type) && (f.IsExported() || hidesFields(of))
 	}
-	if isColumn(reflect.StructField{Type: t}) {
+	if isColumn(t, reflect.StructField{Type: t}) {
 		return nil
 	}
-	return codec.Mapping{Whole: isColumn, SkipsPointers: true}.Lost(t, "")
+	inlines := func(f reflect.StructField) bool { return f.Type.Kind() == reflect.Struct }
+	return codec.Mapping{Inlines: inlines, Whole: isColumn}.Lost(t, "")
 }
 
 // hidesFields reports whether the text form of a struct is that of an embedded field, such as a time, and so lacks its other fields.
@@ -332,6 +333,7 @@ func (o *options) watchedJSON() func(dst []byte, v any) ([]byte, error) {
 
 // jsonable returns why no value of a type can be written as JSON, with the name of the field if it is one of a struct.
 func jsonable(t reflect.Type) error {
+	defer func() { _ = recover() }() // a type's MarshalJSON need not accept its zero value
 	_, err := json.Marshal(reflect.Zero(t).Interface())
 	var unsupported *json.UnsupportedTypeError
 	if !errors.As(err, &unsupported) {

@@ -167,7 +167,7 @@ func (db *Database) add(name string, row reflect.Type, changes bool) (target int
 	if err != nil {
 		db.config.Err = errors.Join(db.config.Err, fmt.Errorf("postgres: table %s: values of type %v cannot be rows: %w", name, row, err))
 	}
-	t.Unread = unread(t)
+	t.Unread = unmapped(row)
 	db.config.Targets = append(db.config.Targets, t)
 	return len(db.config.Targets) - 1, step
 }

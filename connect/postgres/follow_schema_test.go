@@ -295,14 +295,16 @@ func TestFollowAndMirrorWarnOfLostFields(t *testing.T) {
 	type row struct {
 		ID, N int64
 		Day
+		InJSON, InArray []Day
 	}
-	w := newWorld(t, pairs+publish+";CREATE TABLE m (LIKE t INCLUDING ALL)")
+	w := newWorld(t, pairs+publish+`;ALTER TABLE t ADD in_json jsonb DEFAULT '[{}]', ADD in_array date[];
+		CREATE TABLE m (LIKE t INCLUDING ALL)`)
 	j := w.start(func(db *postgres.Database) { mirrorTo(w, postgres.Table[row](db, "t")) })
 	j.answers("SELECT sum(n) FROM m", w.ask("SELECT sum(n) FROM t"))
 	j.stop()
-	for _, warning := range []string{"loses data when it is read from table", "a row loses data: field Day "} {
-		if !strings.Contains(w.said.String(), warning) {
-			t.Errorf("the log lacks %q:\n%s", warning, &w.said)
+	for field, want := range map[string]int{"Day": 2, "InJSON": 2, "InArray": 0} {
+		if strings.Count(w.said.String(), "field "+field+" ") != want {
+			t.Errorf("want %d warnings of field %s:\n%s", want, field, &w.said)
 		}
 	}
 }

@@ -1,29 +1,21 @@
 package postgres
 
 import (
-	"errors"
 	"fmt"
 	"reflect"
 
-	"github.com/askback/askback/connect/postgres/internal/follow"
 	"github.com/askback/askback/internal/codec"
 )
 
 // unmapped names the embedded fields of a row that have data but no column. It returns nil if there are none.
 func unmapped(row reflect.Type) error {
-	isColumn := func(f reflect.StructField) bool {
-		return f.IsExported() && !inlined(f, reflect.New(f.Type).Elem())
+	inlines := func(f reflect.StructField) bool {
+		if !f.IsExported() { // its methods cannot be called
+			return embedsStruct(f)
+		}
+		return inlined(f, reflect.New(f.Type).Elem())
 	}
-	return codec.Mapping{Tag: "db", Whole: isColumn, SkipsPointers: true}.Lost(row, "")
-}
-
-// unread names the fields of a followed table's rows that no column can fill. It returns nil if there are none.
-func unread(t follow.Target) error {
-	lost := unmapped(t.Type)
-	for _, f := range t.Fields {
-		lost = errors.Join(lost, codec.UnreadInColumn(f.Type, f.Name))
-	}
-	return lost
+	return codec.Mapping{Tag: "db", Inlines: inlines}.Lost(row, "")
 }
 
 // warnOfLoss warns of the fields that have no column, and has the types warn of data that their JSON lacks.

@@ -228,8 +228,11 @@ func columnsOf(v reflect.Value) (columns []typedColumn, err error) {
 
 // inlined reports whether the field at a place is a struct whose fields count as those of the row.
 func inlined(f reflect.StructField, at reflect.Value) bool {
-	embedded := f.Anonymous && f.Tag.Get("db") == "" && f.Type.Kind() == reflect.Struct
-	return embedded && (!hasForm(at) || hidesFields(f.Type))
+	return embedsStruct(f) && (!hasForm(at) || hidesFields(f.Type))
+}
+
+func embedsStruct(f reflect.StructField) bool {
+	return f.Anonymous && f.Tag.Get("db") == "" && f.Type.Kind() == reflect.Struct
 }
 
 // hidesFields reports whether a struct would be written by the method of an embedded field, without its other fields.
@@ -257,7 +260,8 @@ func lost(t reflect.Type, above ...reflect.Type) error {
 }
 
 // writable reports whether values of the type of a zero value can be written.
-func writable(zero reflect.Value) bool {
+func writable(zero reflect.Value) (can bool) {
+	defer func() { can = recover() != nil || can }() // a type's MarshalJSON need not accept its zero value
 	if hasForm(zero) {
 		return true
 	}

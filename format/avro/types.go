@@ -69,8 +69,7 @@ func inlined(f reflect.StructField) bool {
 // lossWarning returns the warning of a struct that has data which no member holds, such as an embedded time.Time, or
 // nil. The members are planned, and so checked, on their own.
 func (p *planner) lossWarning(t reflect.Type) func(context.Context) {
-	isMember := func(f reflect.StructField) bool { return f.IsExported() && !inlined(f) }
-	lost := codec.Mapping{Tag: "avro", Whole: isMember}.Lost(t, p.member.name)
+	lost := codec.Mapping{Tag: "avro", Inlines: inlined}.Lost(t, p.member.name)
 	if lost == nil {
 		return nil
 	}

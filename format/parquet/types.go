@@ -90,10 +90,16 @@ func describe(t reflect.Type, writing bool) (*field, error) {
 
 // lostFields names the embedded fields of a row that have data but no column. It returns nil if there are none.
 func lostFields(t reflect.Type, writing bool) error {
-	isColumn := func(f reflect.StructField) bool {
+	inlines := func(f reflect.StructField) bool { return isGroup(f.Type, writing) }
+	isColumn := func(_ reflect.Type, f reflect.StructField) bool {
 		return f.IsExported() && (classes[f.Type] != isUnfit || hasText(f.Type, writing))
 	}
-	return codec.Mapping{Tag: "parquet", Whole: isColumn}.Lost(t, "")
+	return codec.Mapping{Tag: "parquet", Inlines: inlines, Whole: isColumn}.Lost(t, "")
+}
+
+// isGroup reports whether a type is a struct whose fields are columns.
+func isGroup(t reflect.Type, writing bool) bool {
+	return classOf(t) == isStruct && !hasText(t, writing)
 }
 
 func classOf(t reflect.Type) class {
@@ -177,7 +183,7 @@ func (f *field) addMembers(t reflect.Type, index []int, writing bool, above []re
 		}
 		switch embedded := s.Anonymous && m.name == ""; {
 		case m.name == "-":
-		case embedded && classOf(s.Type) == isStruct && !hasText(s.Type, writing):
+		case embedded && isGroup(s.Type, writing):
 			err = f.addMembers(s.Type, m.index, writing, above)
 		case embedded && s.Type.Kind() == reflect.Pointer:
 			err = m.errorf("it is an embedded pointer: embed the struct itself, or give the field a name")

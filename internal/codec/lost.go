@@ -1,6 +1,7 @@
 package codec
 
 import (
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -12,57 +13,88 @@ import (
 type Mapping struct {
 	// Tag is the key of the struct tag in which "-" leaves a field out.
 	Tag string
-	// Whole reports whether the format converts a field as one value, and not by its parts. It is asked again with
-	// the element type of a pointer, slice, array or map.
-	Whole func(reflect.StructField) bool
-	// SkipsPointers is set if the format ignores an embedded pointer to an unexported struct.
-	SkipsPointers bool
+	// Inlines reports whether the fields of an embedded field count as those of the struct around it.
+	Inlines func(reflect.StructField) bool
+	// Whole reports whether the format converts a part of a type as one value, so that the search ends there. A part
+	// is a field, or the element of a pointer, slice, array or map. If Whole is nil, the search ends at each exported
+	// field that is not inlined.
+	Whole func(of reflect.Type, part reflect.StructField) bool
 }
 
 // Lost returns a warning that names the parts of t that the format loses, or nil.
 // Field is the name of the field that has the type t, or "".
-func (m Mapping) Lost(t reflect.Type, field string) error {
+func (m Mapping) Lost(t reflect.Type, field string) error { return m.search(t, field).err() }
+
+func (m Mapping) search(t reflect.Type, field string) losses {
+	if m.Whole == nil {
+		m.Whole = func(_ reflect.Type, f reflect.StructField) bool { return f.IsExported() && !m.Inlines(f) }
+	}
 	s := lossSearch{Mapping: m, entered: map[reflect.Type]bool{}}
 	s.divide(reflect.StructField{Type: t}, field)
-	if len(s.found) == 0 {
+	return s.losses
+}
+
+// losses has a sentence for each lost field, with its remedy.
+type losses []string
+
+func (l *losses) add(path, format string, args ...any) {
+	what := "the value "
+	if path != "" {
+		what = "field " + path + " "
+	}
+	*l = append(*l, what+fmt.Sprintf(format, args...))
+}
+
+func (l losses) err() error {
+	if len(l) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%s: to keep the data, use a named, exported field of type time.Time or string, "+
-		"or of a struct with exported fields; to leave it out, give the field a name in lower case",
-		strings.Join(s.found, "; "))
+	return errors.New(strings.Join(l, "; "))
 }
 
 type lossSearch struct {
 	Mapping
+	losses
 	entered map[reflect.Type]bool
-	found   []string
 }
 
-func (s *lossSearch) visit(f reflect.StructField, path string) {
-	if !s.Whole(f) {
-		s.divide(f, path)
+func (s *lossSearch) visit(of reflect.Type, part reflect.StructField, path string) {
+	if !s.omits(part) && !s.Whole(of, part) {
+		s.divide(part, path)
 	}
+}
+
+// omits reports whether the user has left a field out.
+func (s *lossSearch) omits(f reflect.StructField) bool {
+	return isPrivate(f) || tagName(f, s.Tag) == "-"
 }
 
 // divide looks at a field that the format can only convert by its parts.
 func (s *lossSearch) divide(f reflect.StructField, path string) {
-	what := "the value"
-	if path != "" {
-		what = "field " + path
-	}
-	kind := f.Type.Kind()
-	promotes := kind == reflect.Struct || kind == reflect.Pointer && !s.SkipsPointers
+	const (
+		plain = "time.Time, a string, or a struct with exported fields"
+		spare = " (if it is not needed, replace it by a named, unexported field)"
+	)
 	switch {
 	case !hasData(pointee(f.Type)):
-	case !f.IsExported() && !promotes:
-		s.found = append(s.found, what+" is embedded, and its type is not exported")
-	case f.Type == reflect.TypeFor[error]():
-		s.found = append(s.found, what+" holds an error, and most errors have no exported fields")
-	case kind == reflect.Struct && !showsData(f.Type):
-		s.found = append(s.found, fmt.Sprintf("%s holds a %v, whose data is in unexported fields", what, f.Type))
-	default:
+	case !f.IsExported() && !s.Inlines(f):
+		s.add(path, "is embedded, and its type is not exported: give the field an exported name"+spare)
+	case !s.isOpaque(f.Type):
 		s.enter(f, path)
+	case f.Anonymous:
+		s.add(path, "embeds a %v, whose data is unexported: use a named field of type "+plain+spare, f.Type)
+	default:
+		s.add(path, "holds a %v, whose data is unexported: use "+plain, f.Type)
 	}
+}
+
+// isOpaque reports whether t is a struct that has data in unexported fields, and none that the format can reach.
+func (s *lossSearch) isOpaque(t reflect.Type) bool {
+	if t.Kind() != reflect.Struct {
+		return false
+	}
+	fields := dataFields(t)
+	return slices.ContainsFunc(fields, isPrivate) && len(slices.DeleteFunc(fields, s.omits)) == 0
 }
 
 // enter visits the parts of a field. It enters a named type only once, since that may contain itself.
@@ -75,16 +107,23 @@ func (s *lossSearch) enter(f reflect.StructField, path string) {
 	switch t.Kind() {
 	case reflect.Pointer:
 		f.Type = t.Elem()
-		s.visit(f, path)
+		s.visit(t, f, path)
 	case reflect.Slice, reflect.Array, reflect.Map:
-		s.visit(reflect.StructField{Type: t.Elem()}, path)
+		s.visit(t, reflect.StructField{Type: t.Elem()}, path)
 	case reflect.Struct:
 		for part := range t.Fields() {
-			if part.Tag.Get(s.Tag) != "-" && (part.IsExported() || part.Anonymous) {
-				s.visit(part, strings.TrimPrefix(path+"."+part.Name, "."))
-			}
+			s.visit(t, part, joinPath(path, part.Name))
 		}
 	}
+}
+
+func joinPath(outer, name string) string { return strings.TrimPrefix(outer+"."+name, ".") }
+
+func isPrivate(f reflect.StructField) bool { return !f.IsExported() && !f.Anonymous }
+
+func tagName(f reflect.StructField, key string) string {
+	name, _, _ := strings.Cut(f.Tag.Get(key), ",")
+	return name
 }
 
 // hasData reports whether values of a type can differ in a way that matters to their reader. Locks cannot.
@@ -97,13 +136,6 @@ func hasData(t reflect.Type) bool {
 		return len(dataFields(t)) > 0
 	}
 	return t.Size() > 0
-}
-
-// showsData reports whether a struct has data in a field that is exported or embedded.
-func showsData(t reflect.Type) bool {
-	return slices.ContainsFunc(dataFields(t), func(f reflect.StructField) bool {
-		return f.IsExported() || f.Anonymous
-	})
 }
 
 // messageInternals are the fields that a generated protobuf message has for its own use, beside those named XXX_….

@@ -4,14 +4,11 @@ import (
 	"cmp"
 	"encoding"
 	"encoding/json"
-	"errors"
 	"reflect"
 	"slices"
-	"strings"
-	"time"
 )
 
-// jsonMethods are the interfaces by which a type converts itself for encoding/json.
+// jsonMethods are the interfaces by which a type converts itself for encoding/json, the preferred one first.
 type jsonMethods []reflect.Type
 
 var (
@@ -19,180 +16,168 @@ var (
 	jsonReaders = jsonMethods{reflect.TypeFor[json.Unmarshaler](), reflect.TypeFor[encoding.TextUnmarshaler]()}
 )
 
-func (m jsonMethods) convert(t reflect.Type) bool {
-	return slices.ContainsFunc(m, reflect.PointerTo(t).Implements)
-}
-
-func (m jsonMethods) lost(t reflect.Type, field string) error {
-	if m.convert(t) {
-		return nil
-	}
-	whole := func(f reflect.StructField) bool {
-		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-		inlined := f.Anonymous && name == "" && f.Type.Kind() == reflect.Struct
-		return !inlined && m.convert(f.Type)
-	}
-	return Mapping{Tag: "json", Whole: whole}.Lost(t, field)
-}
-
-// UnreadInJSON returns a warning that names the fields of t that encoding/json cannot fill, or nil.
-func UnreadInJSON(t reflect.Type) error { return jsonReaders.lost(t, "") }
-
-// UnreadInColumn is UnreadInJSON for a field that is filled from a column of a database. A struct there is read from
-// JSON, unless it is a time or scans the column itself.
-func UnreadInColumn(t reflect.Type, field string) error {
-	base := t
-	for base.Name() == "" && (base.Kind() == reflect.Pointer || base.Kind() == reflect.Slice) {
-		base = base.Elem()
-	}
-	scans := reflect.PointerTo(base).Implements(reflect.TypeFor[interface{ Scan(any) error }]())
-	if scans || base.ConvertibleTo(reflect.TypeFor[time.Time]()) {
-		return nil
-	}
-	return jsonReaders.lost(t, field)
-}
-
-// A JSONWatch finds the data that encoding/json does not write. It looks at values, because only they tell what an
-// interface holds. Its zero value is ready, for one goroutine.
-type JSONWatch struct {
-	settled reflect.Type           // a type that has been checked, and holds no interface
-	checked map[reflect.Type]bool  // the types that have been met in an interface
-	open    map[reflect.Type]bool  // whether a type can hold an interface
-	fields  map[reflect.Type][]way // of a struct, those that can
-	found   error
-}
-
-// A way is a field that leads to an interface.
-type way struct {
-	index int
-	name  string
-}
-
-// watchDepth ends a cycle through a field that another hides. Other cycles cannot be written.
-const watchDepth = 1000
-
-// Lost returns a warning if a value that has been written lost data, once for each type that does.
-// Field is the name of the field that has the value, or "".
-func (w *JSONWatch) Lost(v any, field string) error {
-	t := reflect.TypeOf(v)
-	if t == w.settled || t == nil {
-		return nil
-	}
-	if w.checked == nil {
-		w.checked = map[reflect.Type]bool{}
-		w.open = map[reflect.Type]bool{}
-		w.fields = map[reflect.Type][]way{}
-	}
-	w.found = nil
-	w.check(v, field, 0)
-	if !w.isOpen(t) {
-		w.settled = t
-	}
-	return w.found
-}
-
-// check looks at what an interface holds. The types of decoded JSON need no reflection.
-func (w *JSONWatch) check(held any, field string, depth int) {
-	if depth > watchDepth {
-		return
-	}
-	switch held := held.(type) {
-	case nil, string, float64, bool, int, int64, time.Time:
-	case map[string]any:
-		for _, element := range held {
-			w.check(element, field, depth+1)
+// of returns the name of the method that converts a type, or "". Only an addressable value has its pointer's methods.
+func (m jsonMethods) of(t reflect.Type, addressable bool) string {
+	for _, method := range m {
+		if t.Implements(method) || addressable && reflect.PointerTo(t).Implements(method) {
+			return method.Method(0).Name
 		}
-	case []any:
-		for _, element := range held {
-			w.check(element, field, depth+1)
-		}
+	}
+	return ""
+}
+
+// UnreadInJSON returns a warning that names the parts of t that encoding/json cannot fill, or nil.
+// Field is the name of the field that has the type t, or "".
+func UnreadInJSON(t reflect.Type, field string) error {
+	s := jsonSearch{methods: jsonReaders, reads: true, entered: map[jsonPlace]bool{}}
+	s.visit(t, field, true)
+	return s.err()
+}
+
+func unwrittenInJSON(t reflect.Type, field string) error {
+	s := jsonSearch{methods: jsonWriters, entered: map[jsonPlace]bool{}}
+	s.visit(t, field, false)
+	return s.err()
+}
+
+// A jsonSearch follows the parts of a type that encoding/json follows.
+type jsonSearch struct {
+	losses
+	methods jsonMethods
+	reads   bool // so the values of maps are addressable too
+	entered map[jsonPlace]bool
+}
+
+type jsonPlace struct {
+	typ         reflect.Type
+	addressable bool
+}
+
+func (s *jsonSearch) visit(t reflect.Type, path string, addressable bool) {
+	called, declared := s.methods.of(t, addressable), s.methods.of(t, true)
+	switch {
+	case called != "" && Hides(pointee(t), called, "json"):
+		s.add(path, "holds a %v, whose %s is that of an embedded field, and leaves out the others: "+
+			"give that field a name", t, called)
+	case called != "":
+	case declared != "" && t.Kind() == reflect.Struct && slices.ContainsFunc(dataFields(t), isPrivate):
+		s.add(path, "holds a %v, and only a pointer to it has the method %s: use *%[1]v", t, declared)
+	case t == reflect.TypeFor[error]():
+		s.add(path, "holds an error, and most errors have no exported fields: store its text in a string")
 	default:
-		t := reflect.TypeOf(held)
-		if !w.checked[t] {
-			w.checked[t] = true
-			w.found = errors.Join(w.found, cmp.Or(LostInJSON(t, false), jsonWriters.lost(t, field)))
-		}
-		if w.isOpen(t) {
-			w.descend(reflect.ValueOf(held), field, depth)
-		}
+		s.enter(t, path, addressable)
 	}
 }
 
-// descend finds the interfaces within a value whose type can hold some.
-func (w *JSONWatch) descend(v reflect.Value, field string, depth int) {
-	if depth > watchDepth {
+// enter visits the parts of a type. It enters a named type only once, since that may contain itself.
+func (s *jsonSearch) enter(t reflect.Type, path string, addressable bool) {
+	place := jsonPlace{t, addressable}
+	if s.entered[place] {
 		return
 	}
-	switch v.Kind() {
-	case reflect.Interface:
-		w.check(v.Interface(), field, depth+1)
-	case reflect.Pointer:
-		w.descend(v.Elem(), field, depth+1)
-	case reflect.Slice, reflect.Array:
-		for i := range v.Len() {
-			w.descend(v.Index(i), field, depth+1)
-		}
-	case reflect.Map:
-		if object, ok := reflect.TypeAssert[map[string]any](v); ok {
-			w.check(object, field, depth)
-			return
-		}
-		for entries := v.MapRange(); entries.Next(); {
-			w.descend(entries.Value(), field, depth+1)
-		}
-	case reflect.Struct:
-		for _, f := range w.waysOf(v.Type()) {
-			w.descend(v.Field(f.index), f.name, depth+1)
-		}
-	}
-}
-
-func (w *JSONWatch) isOpen(t reflect.Type) bool {
-	open, known := w.open[t]
-	if !known {
-		open = holdsInterface(t, map[reflect.Type]bool{})
-		w.open[t] = open
-	}
-	return open
-}
-
-func (w *JSONWatch) waysOf(t reflect.Type) []way {
-	ways, known := w.fields[t]
-	if known {
-		return ways
-	}
-	for i := range t.NumField() {
-		f := t.Field(i)
-		if inJSON(f) && w.isOpen(f.Type) {
-			ways = append(ways, way{i, f.Name})
-		}
-	}
-	w.fields[t] = ways
-	return ways
-}
-
-// holdsInterface reports whether encoding/json can meet an interface within a type. Errors are reported by their type.
-func holdsInterface(t reflect.Type, seen map[reflect.Type]bool) bool {
-	if seen[t] || jsonWriters.convert(t) {
-		return false
-	}
-	seen[t] = true
+	s.entered[place] = t.Name() != ""
 	switch t.Kind() {
-	case reflect.Interface:
-		return t != reflect.TypeFor[error]()
-	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
-		return holdsInterface(t.Elem(), seen)
+	case reflect.Pointer, reflect.Slice:
+		s.visit(t.Elem(), path, true)
+	case reflect.Array:
+		s.visit(t.Elem(), path, addressable)
+	case reflect.Map:
+		s.visit(t.Elem(), path, s.reads)
 	case reflect.Struct:
-		for f := range t.Fields() {
-			if inJSON(f) && holdsInterface(f.Type, seen) {
-				return true
-			}
+		s.losses = append(s.losses, jsonMapping.search(t, path)...)
+		members, ambiguous := jsonMembers(t)
+		for _, m := range ambiguous {
+			s.add(joinPath(path, m.path), "shares the name %q with another field: give it its own in a tag", m.name)
+		}
+		for _, m := range members {
+			s.visit(m.typ, joinPath(path, m.path), addressable || m.indirect)
+		}
+		if len(members) == 0 { // it has no cycle, and each field of this type is named
+			delete(s.entered, place)
 		}
 	}
-	return false
 }
 
-func inJSON(f reflect.StructField) bool {
-	promotes := f.Anonymous && pointee(f.Type).Kind() == reflect.Struct
-	return f.Tag.Get("json") != "-" && (f.IsExported() || promotes)
+var jsonMapping = Mapping{
+	Tag:     "json",
+	Inlines: jsonInlines,
+	Whole:   func(_ reflect.Type, f reflect.StructField) bool { return isJSONMember(f) },
+}
+
+func jsonInlines(f reflect.StructField) bool { return embedsStruct(f) && tagName(f, "json") == "" }
+
+func isJSONMember(f reflect.StructField) bool {
+	return (f.IsExported() || embedsStruct(f)) && !jsonInlines(f)
+}
+
+func embedsStruct(f reflect.StructField) bool {
+	return f.Anonymous && pointee(f.Type).Kind() == reflect.Struct
+}
+
+// A jsonMember is a field of a struct, or of a struct that it embeds, under its name in JSON.
+type jsonMember struct {
+	name, path string
+	typ        reflect.Type
+	index      []int
+	rank       int  // of those with one name the lowest counts: the shallowest, and then the one with a tag
+	indirect   bool // it is embedded through a pointer
+}
+
+// jsonMembers returns the fields of a struct that encoding/json converts, and those that it leaves out because they
+// have the same right to a name. A field that another one hides is neither.
+func jsonMembers(t reflect.Type) (members, ambiguous []jsonMember) {
+	all := jsonCandidates(t, jsonMember{}, nil)
+	ranks := map[string][]int{}
+	for _, m := range all {
+		ranks[m.name] = append(ranks[m.name], m.rank)
+	}
+	for _, m := range all {
+		rivals := ranks[m.name]
+		slices.Sort(rivals)
+		switch {
+		case m.rank > rivals[0]:
+		case len(rivals) > 1 && rivals[1] == m.rank:
+			ambiguous = append(ambiguous, m)
+		default:
+			members = append(members, m)
+		}
+	}
+	return members, ambiguous
+}
+
+func jsonCandidates(t reflect.Type, outer jsonMember, above []reflect.Type) (all []jsonMember) {
+	if slices.Contains(above, t) {
+		return nil
+	}
+	for f := range t.Fields() {
+		tag := tagName(f, "json")
+		m := jsonMember{
+			name: cmp.Or(tag, f.Name), path: joinPath(outer.path, f.Name), typ: f.Type,
+			index: slices.Concat(outer.index, f.Index), rank: 2 * len(above), indirect: outer.indirect,
+		}
+		if tag == "" {
+			m.rank++
+		}
+		switch {
+		case f.Tag.Get("json") == "-":
+		case jsonInlines(f):
+			m.indirect = m.indirect || f.Type.Kind() == reflect.Pointer
+			all = append(all, jsonCandidates(pointee(f.Type), m, append(above, t))...)
+		case isJSONMember(f):
+			all = append(all, m)
+		}
+	}
+	return all
+}
+
+// in returns the member of a struct. It is invalid behind an embedded pointer that is nil.
+func (m *jsonMember) in(v reflect.Value) reflect.Value {
+	for _, i := range m.index {
+		v = reflect.Indirect(v)
+		if !v.IsValid() {
+			break
+		}
+		v = v.Field(i)
+	}
+	return v
 }

@@ -11,9 +11,6 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
-
-	"github.com/askback/askback/internal/codec"
-	"github.com/askback/askback/internal/connector/source/reading"
 )
 
 // A column is a field of a row.
@@ -22,6 +19,7 @@ type column struct {
 	index                     []int
 	declared                  *Schema // by its tag, for events without a schema
 	optional, defaults, short bool
+	checked                   bool // by checkDocument
 }
 
 func columnsOf(row reflect.Type) (all []column, err error) {
@@ -60,16 +58,6 @@ func columnsOf(row reflect.Type) (all []column, err error) {
 		all = append(all, c)
 	}
 	return all, nil
-}
-
-// lossOf returns the warning of the fields of a row that no column can fill.
-func lossOf(row reflect.Type, columns []column) reading.Loss {
-	isColumn := func(f reflect.StructField) bool { return f.IsExported() && !inlined(f) }
-	lost := codec.Mapping{Tag: "db", Whole: isColumn, SkipsPointers: true}.Lost(row, "")
-	for _, c := range columns {
-		lost = errors.Join(lost, codec.UnreadInColumn(row.FieldByIndex(c.index).Type, c.field))
-	}
-	return reading.LossOf(row, "read from Debezium", lost)
 }
 
 // inlined reports whether a field is a struct whose fields count as those of the row.

@@ -117,6 +117,7 @@ func (d *decoder) decode(ctx context.Context, id, record []byte, v any) error {
 			if err := c.set(field, s, value); err != nil {
 				return fmt.Errorf("column %s, field %s: %w", c.name, c.field, err)
 			}
+			c.checkDocument(ctx, field.Type(), value)
 		}
 	}
 	change.Field(1).Set(reflect.ValueOf(unchanged))

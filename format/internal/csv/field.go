@@ -75,12 +75,13 @@ func fieldsOf(place reflect.Value, needed reflect.Type) ([]*field, error) {
 
 // lossOf returns the warning of the embedded fields that have data but no column, in the struct at an address.
 func lossOf(value any, how string, needed reflect.Type) source.Loss {
-	isCell := func(f reflect.StructField) bool {
+	isCell := func(_ reflect.Type, f reflect.StructField) bool {
 		k, _ := kindOf(f.Type, needed)
 		return k != 0
 	}
+	embedded := func(f reflect.StructField) bool { return f.Anonymous }
 	t := reflect.TypeOf(value).Elem()
-	return source.LossOf(t, how, codec.Mapping{Tag: "csv", Whole: isCell}.Lost(t, ""))
+	return source.LossOf(t, how, codec.Mapping{Tag: "csv", Inlines: embedded, Whole: isCell}.Lost(t, ""))
 }
 
 // appendFields appends the fields of a struct; outer has the beginnings of their names and paths.

@@ -6,6 +6,7 @@ import (
 	"io"
 	"math/big"
 	"reflect"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -28,6 +29,11 @@ type (
 	Secret  struct{ n int64 }
 	serial  int64
 	visible struct{ M int64 }
+	stamp   struct{ time.Time }
+	money   struct {
+		Currency string
+		cents    int64
+	}
 
 	// A pair has a field that every format keeps, beside the one under test.
 	pair[V any] struct {
@@ -39,6 +45,8 @@ type (
 		N int64
 	}
 )
+
+func (m *money) MarshalJSON() ([]byte, error) { return strconv.AppendInt(nil, m.cents, 10), nil }
 
 type listener struct {
 	reading.Task
@@ -136,6 +144,10 @@ func TestNoFieldIsLostInSilence(t *testing.T) {
 			time.Time
 			N int64
 		}
+		withStamp struct {
+			stamp
+			N int64
+		}
 		healthy struct {
 			sync.Mutex
 			visible
@@ -149,6 +161,7 @@ func TestNoFieldIsLostInSilence(t *testing.T) {
 	inAllFormats(t, "CSV", func(n int64) *withLowerDay { return &withLowerDay{day(second(n)), 7} })
 	inAllFormats(t, "", func(n int64) *pair[withSecret] { return &pair[withSecret]{withSecret{Secret{n}, 7}, 7} })
 	inAllFormats(t, "", func(n int64) *withSerial { return &withSerial{serial(n), 7} })
+	inAllFormats(t, "JSON", func(n int64) *withStamp { return &withStamp{stamp{second(n)}, 7} })
 	inAllFormats(t, "JSON", func(n int64) *withTime { return &withTime{second(n), 7} })
 	inAllFormats(t, "", func(n int64) *healthy { return &healthy{visible: visible{n}, At: second(1), cache: Secret{}} })
 }
@@ -158,14 +171,21 @@ func TestJSONWarnsOfWhatInterfacesLose(t *testing.T) {
 		time.Time
 		N int64
 	}
-	type looped struct {
-		*looped
-		V any
+	type rival visible
+	type ambiguous struct {
+		visible
+		rival
+	}
+	type hiding struct {
+		*pair[any]
+		V int64
 	}
 	for _, held := range []func(n int64) any{
 		func(n int64) any { return Day(second(n)) },
 		func(n int64) any { return map[string]any{"a": []any{1, &Secret{n}}} },
 		func(n int64) any { return map[int][]pair[any]{1: {{V: withDay{Day: Day(second(n))}}}} },
+		func(n int64) any { return ambiguous{visible{n}, rival{n}} },
+		func(n int64) any { return map[string]money{"a": {cents: n}} },
 		func(n int64) any { return stamped{N: n} },
 		func(n int64) any { return *big.NewInt(n) },
 		func(n int64) any { return opaque.M1_builder{GetGetFoo: new(int32(n))}.Build() },
@@ -173,10 +193,11 @@ func TestJSONWarnsOfWhatInterfacesLose(t *testing.T) {
 		func(n int64) any { return big.NewInt(n) },
 		func(n int64) any { return wrapperspb.Int64(n) },
 		func(n int64) any { return []any{second(n), nil, struct{}{}, (*pair[any])(nil)} },
+		func(n int64) any { return []money{{cents: n}} },
 		func(n int64) any {
-			l := &looped{V: n}
-			l.looped = l
-			return l
+			hidden := new(pair[any])
+			hidden.V = []any{Day{}, hidden, hidden}
+			return hiding{hidden, n}
 		},
 	} {
 		e := must.Get(format.JSON[pair[any]]().NewEncoder())
@@ -194,6 +215,11 @@ func debeziumReads[T any](t *testing.T, after string, want T) {
 }
 
 func TestDebeziumWarnsOfLostFields(t *testing.T) {
+	type hiding struct {
+		visible
+		M int64 `db:"other"`
+	}
+	debeziumReads(t, `{"m":1,"other":2}`, hiding{visible{1}, 2})
 	debeziumReads(t, `{"day":"1970-01-01T00:00:01Z","n":7}`, withDay{Day(second(1)), 7})
 	debeziumReads(t, `{"v":"{\"n\":1}","n":7}`, pair[Secret]{Secret{1}, 7})
 	debeziumReads(t, `{"v":"{\"m\":1}","n":7}`, pair[visible]{visible{1}, 7})

@@ -13,7 +13,7 @@ type Target struct {
 	Type   reflect.Type
 	Fields []Field
 	Stream bool  // it passes changes on, and keeps no rows
-	Unread error // names the fields of Type that no column can fill; may be nil
+	Unread error // names the fields of Type that have no column; may be nil
 }
 
 func (t *Target) id() uint32 { return checksum(t.Step, t.Stream) }

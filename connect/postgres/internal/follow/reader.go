@@ -2,13 +2,11 @@ package follow
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/askback/askback/connect"
-	"github.com/askback/askback/internal/connector/source/reading"
 )
 
 const (
@@ -59,16 +57,15 @@ func (r *reader) open(ctx context.Context) (err error) {
 		return err
 	}
 	r.cutting(r.db)
-	if _, err := r.describe(ctx); err != nil {
+	tables, err := r.describe(ctx)
+	if err != nil {
 		return err
+	}
+	for _, t := range tables {
+		t.warnOfLoss(ctx)
 	}
 	if strings.Contains(r.server.Synchronous, "*") {
 		warn(ctx, "synchronous_standby_names has a *, so the server may take this source for a standby that has a commit: name the standbys")
-	}
-	for _, t := range r.Targets {
-		if t.Unread != nil {
-			reading.WarnOnce(ctx, fmt.Sprintf("%v loses data when it is read from table %s", t.Type, t.Table), t.Unread)
-		}
 	}
 	return r.nameSlot(ctx)
 }

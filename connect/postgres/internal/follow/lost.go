@@ -1,0 +1,40 @@
+package follow
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"reflect"
+
+	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/internal/connector/source/reading"
+)
+
+// warnOfLoss warns once of the fields that the columns of a table cannot fill.
+func (t *source) warnOfLoss(ctx context.Context) {
+	fields := t.Unread
+	for _, f := range t.Fields {
+		fields = errors.Join(fields, unread(f.Type, f.Name, t.column(f.Column)))
+	}
+	lost := reading.LossOf(t.Type, "read from table "+t.Name, fields)
+	lost.Tell(ctx)
+}
+
+// unread names the parts of a field that stay zero if its column is decoded as JSON. It returns nil if there are none.
+func unread(t reflect.Type, field string, c column) error {
+	const maxDimensions = 6             // of an array in PostgreSQL
+	for range 2 * (maxDimensions + 1) { // each level can have a pointer
+		if reflect.PointerTo(t).Implements(reflect.TypeFor[sql.Scanner]()) {
+			return nil
+		}
+		list := t.Kind() == reflect.Slice || t.Kind() == reflect.Array
+		if t.Kind() == reflect.Pointer || c.Array && list {
+			t = t.Elem()
+		}
+	}
+	c.Array = false
+	if !c.json() && !c.Textual {
+		return nil
+	}
+	return codec.UnreadInJSON(t, field)
+}
