@@ -102,6 +102,14 @@ func TestJSONWarnsOfLostFields(t *testing.T) {
 	if len(written) != 1 || !strings.Contains(written[0], "field Err ") {
 		t.Errorf("the warnings of an error are %q", written)
 	}
+	type base struct{ M int }
+	type pointing struct {
+		*base
+		N int
+	}
+	if got := jsonWarnings[pointing](t, `{"N":1}`); len(got) != 1 || !strings.Contains(got[0], "embed the type") {
+		t.Errorf("the warnings of an embedded pointer are %q", got)
+	}
 
 	type healthy struct {
 		sync.Mutex

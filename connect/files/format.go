@@ -213,7 +213,7 @@ func withoutColumn(t reflect.Type) error {
 		return nil
 	}
 	inlines := func(f reflect.StructField) bool { return f.Type.Kind() == reflect.Struct }
-	return codec.Mapping{Inlines: inlines, Whole: isColumn}.Lost(t, "")
+	return codec.Mapping{Tag: "askback", Inlines: inlines, Whole: isColumn}.Lost(t, "")
 }
 
 // hidesFields reports whether the text form of a struct is that of an embedded field, such as a time, and so lacks its other fields.

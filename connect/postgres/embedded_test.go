@@ -64,6 +64,7 @@ func TestEmbeddedFormLosesNoField(t *testing.T) {
 func TestWarnsOfLostFields(t *testing.T) {
 	type Day time.Time
 	type V Day
+	type pointing struct{ *time.Time } // its zero value cannot be marshalled
 	type embedding struct {
 		V
 		N int
@@ -79,6 +80,7 @@ func TestWarnsOfLostFields(t *testing.T) {
 		{&cell[cell[Day]]{cell[Day]{Day(at)}}, columnType{textual: true}, 1},
 		{&cell[any]{map[string]any{"on": Day(at)}}, document, 1},
 		{&embedding{V: V(at)}, document, 1},
+		{&cell[cell[pointing]]{cell[pointing]{pointing{&at}}}, document, 0},
 		{&cell[any]{Day(at)}, document, 0},
 		{&cell[[]time.Time]{[]time.Time{at}}, document, 0},
 		{&cell[Day]{Day(at)}, document, 0},

@@ -71,20 +71,22 @@ func (s *lossSearch) omits(f reflect.StructField) bool {
 
 // divide looks at a field that the format can only convert by its parts.
 func (s *lossSearch) divide(f reflect.StructField, path string) {
-	const (
-		plain = "time.Time, a string, or a struct with exported fields"
-		spare = " (if it is not needed, replace it by a named, unexported field)"
-	)
+	const orOmit = ", or tag it `%s:\"-\"` if it is not needed"
+	ignored := !f.IsExported() && !s.Inlines(f)
 	switch {
 	case !hasData(pointee(f.Type)):
-	case !f.IsExported() && !s.Inlines(f):
-		s.add(path, "is embedded, and its type is not exported: give the field an exported name"+spare)
+	case ignored && f.Type.Kind() == reflect.Pointer:
+		s.add(path, "embeds a pointer to an unexported type: embed the type itself"+orOmit, s.Tag)
+	case ignored:
+		s.add(path, "embeds an unexported type: give the field an exported name"+orOmit, s.Tag)
 	case !s.isOpaque(f.Type):
 		s.enter(f, path)
 	case f.Anonymous:
-		s.add(path, "embeds a %v, whose data is unexported: use a named field of type "+plain+spare, f.Type)
+		s.add(path, "embeds a %v, whose data is unexported: "+
+			"give the field a name, and a type such as time.Time or string"+orOmit, f.Type, s.Tag)
 	default:
-		s.add(path, "holds a %v, whose data is unexported: use "+plain, f.Type)
+		s.add(path, "holds a %v, whose data is unexported: "+
+			"use a type such as time.Time or string, or give it MarshalText and UnmarshalText", f.Type)
 	}
 }
 

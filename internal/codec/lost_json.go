@@ -84,7 +84,9 @@ func (s *jsonSearch) enter(t reflect.Type, path string, addressable bool) {
 	case reflect.Map:
 		s.visit(t.Elem(), path, s.reads)
 	case reflect.Struct:
-		s.losses = append(s.losses, jsonMapping.search(t, path)...)
+		isMember := func(_ reflect.Type, f reflect.StructField) bool { return isJSONMember(f) }
+		embedded := Mapping{Tag: "json", Inlines: s.inlines, Whole: isMember}
+		s.losses = append(s.losses, embedded.search(t, path)...)
 		members, ambiguous := jsonMembers(t)
 		for _, m := range ambiguous {
 			s.add(joinPath(path, m.path), "shares the name %q with another field: give it its own in a tag", m.name)
@@ -98,10 +100,10 @@ func (s *jsonSearch) enter(t reflect.Type, path string, addressable bool) {
 	}
 }
 
-var jsonMapping = Mapping{
-	Tag:     "json",
-	Inlines: jsonInlines,
-	Whole:   func(_ reflect.Type, f reflect.StructField) bool { return isJSONMember(f) },
+// inlines is jsonInlines, except that a reader cannot allocate what an unexported field points to.
+func (s *jsonSearch) inlines(f reflect.StructField) bool {
+	unreachable := s.reads && !f.IsExported() && f.Type.Kind() == reflect.Pointer
+	return jsonInlines(f) && !unreachable
 }
 
 func jsonInlines(f reflect.StructField) bool { return embedsStruct(f) && tagName(f, "json") == "" }
