@@ -118,7 +118,7 @@ type jsonEncoder[T any] struct {
 
 func (e *jsonEncoder[T]) Append(ctx context.Context, dst []byte, v *T) ([]byte, error) {
 	out, plain, err := e.write(dst, v)
-	if err == nil {
+	if err == nil && !e.watch.Settled() {
 		jsonWarnOfLoss(ctx, &e.watch, v)
 	}
 	if !plain {

@@ -45,6 +45,9 @@ func (w *JSONWatch) Lost(v any, field string) error {
 	return w.found
 }
 
+// Settled tells a caller whose values all have one type that Lost will find nothing more.
+func (w *JSONWatch) Settled() bool { return w.settled != nil }
+
 // check looks at what an interface holds. The types of decoded JSON need no reflection.
 func (w *JSONWatch) check(held any, depth int) {
 	if w.givesUp(depth) {
