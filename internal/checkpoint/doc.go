@@ -35,6 +35,9 @@
 // the log went back; if there is no new record, the same one is tried again, and should the first try still arrive,
 // compare-and-set makes only one count.
 //
+// Each try has a number of its own, so no number is appended twice, even to a log that has gone back. A reader or a
+// writer that finds its last entry again therefore knows that the entries before it were not replaced.
+//
 // # The caller's duties
 //
 //   - One goroutine at a time uses a Writer. All calls block; there is no goroutine and no clock in this package, so pauses

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -85,7 +86,7 @@ func (f fetcher) current(ctx context.Context) error {
 	}
 	probe := *f.w
 	probe.begun, probe.last = true, f.begin
-	_, err := probe.settle(ctx, record{}, nil)
+	_, err := probe.settle(ctx, math.MaxUint64, record{}, nil) // it looks for no record
 	return err
 }
 

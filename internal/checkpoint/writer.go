@@ -181,8 +181,8 @@ func (w *Writer) put(ctx context.Context, k kind, keep Pos, body ...[]byte) (Pos
 	if !w.begun && k != kindBegin && k != kindRebegin {
 		return 0, fmt.Errorf("%w; begin again first", ErrWentBack)
 	}
-	w.number++
-	number, open := w.number, false // open: an earlier try may be in the log, or still arrive
+	firstTry := w.number + 1
+	open := false // an earlier try may be in the log, or still arrive
 	fail := func(err error) (Pos, error) {
 		if open && !errors.Is(err, ErrUnknown) && !overtaken(err) {
 			err = fmt.Errorf("%w, after %w", err, ErrUnknown)
@@ -190,7 +190,9 @@ func (w *Writer) put(ctx context.Context, k kind, keep Pos, body ...[]byte) (Pos
 		return 0, err
 	}
 	for attempt := 1; ; attempt++ {
-		r := record{kind: k, incarnation: w.line.incarnation, id: recordID{w.opt.ID, number}, count: w.count, keep: keep}
+		w.number++ // each try has its own; see "Lost answers" in the package comment
+		id := recordID{w.opt.ID, w.number}
+		r := record{kind: k, incarnation: w.line.incarnation, id: id, count: w.count, keep: keep}
 		w.buf = appendRecord(w.buf[:0], w.seed, r, body...)
 		if size, most := len(w.buf), w.log.MaxEntry(); size > most {
 			w.buf = nil
@@ -213,7 +215,7 @@ func (w *Writer) put(ctx context.Context, k kind, keep Pos, body ...[]byte) (Pos
 		before := w.last
 		var found Pos
 		serr := w.patiently(ctx, func() (err error) {
-			if found, err = w.settle(ctx, r, body); found != 0 {
+			if found, err = w.settle(ctx, firstTry, r, body); found != 0 {
 				err = nil
 			}
 			return err
@@ -243,7 +245,8 @@ func (w *Writer) put(ctx context.Context, k kind, keep Pos, body ...[]byte) (Pos
 var errOvertaken = errors.New("another writer was faster")
 
 // settle reads the log from the last known entry on, and returns the position of want, or 0 if it is not there.
-func (w *Writer) settle(ctx context.Context, want record, body [][]byte) (found Pos, err error) {
+// The tries of want have the numbers from firstTry on, and any of them counts.
+func (w *Writer) settle(ctx context.Context, firstTry uint64, want record, body [][]byte) (found Pos, err error) {
 	known := w.last
 	based := known.pos == 0
 	unmoved := known.id == recordID{} || w.log.Epoch() == w.epoch // an unreadable entry is still the same entry
@@ -281,7 +284,7 @@ func (w *Writer) settle(ctx context.Context, want record, body [][]byte) (found 
 			return &DamagedError{Alias: w.alias, Near: e.Pos, What: "an entry that cannot be read follows this incarnation's last one"}
 		case r.incarnation == w.line.incarnation && r.id.number > w.line.id.number:
 			w.land(e.Pos, r)
-			if r.id == want.id || r.repeats(want, body) {
+			if r.id.number >= firstTry || r.repeats(want, body) {
 				found = e.Pos
 			}
 		case !w.begun:

@@ -34,6 +34,9 @@ var writerCases = []testCase{
 	{"file of a zombie", fileOfZombie}, {"a file in a log that vanishes", fileVanished},
 	{"files are removed", filesRemoved}, {"files after restarts", filesAfterRestarts}, {"orphans", orphans},
 	{"follower", follower}, {"begin against a busy writer", beginAgainstBusy},
+	{"a late try and a follower", lateTryAndFollower},
+	{"a late try and an interrupted reading", lateTryAndReader},
+	{"a late try and its writer", lateTryAndWriter},
 }
 
 // impatient gives up after some tries.
