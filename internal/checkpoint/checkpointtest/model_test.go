@@ -310,7 +310,9 @@ func (m *model) zombie() {
 	if z.up == nil && m.rng.IntN(3) == 0 {
 		z.begin(m.rng.IntN(2) == 0, 100)
 	}
-	if z.up != nil && m.rng.IntN(2) == 0 {
+	// After a cut its snapshot may be committed, so its determinants must come first: see Writer.Begin.
+	mayUpload := !m.cut || z.appended >= z.upPast.n
+	if z.up != nil && m.rng.IntN(2) == 0 && mayUpload {
 		_, err = z.step(m.ctx)
 	} else {
 		err = z.flush(m.ctx)
