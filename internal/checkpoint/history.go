@@ -63,6 +63,7 @@ type scan struct {
 	origin       uint64   // writer of the first one
 	whole        bool     // the first one began the first incarnation: nothing was purged
 	broken       bool     // the past is lost: only a full snapshot can replace it
+	misplaced    bool     // the last accepted record began an incarnation on another past than this one
 	count        uint64   // how many determinant records were appended before the next record
 	first        uint64   // the number of determinants[0]; the first of all is 1
 	determinants [][]byte // Invariant: without a hole, and first+len(determinants) == count+1
@@ -148,6 +149,7 @@ func (s *scan) read(ctx context.Context, log Log, from, to Pos) error {
 // add adds the next entry.
 func (s *scan) add(e Entry) {
 	r, err := parseRecord(s.seed, e.Data)
+	previous := s.last
 	s.start, s.last = cmp.Or(s.start, e.Pos), base{e.Pos, r.id}
 	if err == errNewer {
 		s.refused = err
@@ -167,6 +169,7 @@ func (s *scan) add(e Entry) {
 		return
 	}
 	s.follow(r, before)
+	s.misplaced = r.misplacedAfter(previous)
 	if err == errBody {
 		s.damaged++
 		if r.kind == kindDeterminants { // no later record may be used as if it were there
@@ -209,6 +212,9 @@ func (s *scan) follow(r record, before line) {
 	// entries may be of any writer.
 	higher, other := r.incarnation > before.incarnation, r.id.writer != before.id.writer
 	stranger := s.started && !higher && other || (s.started || s.unsure != 0) && higher && r.kind != kindBegin
+	if s.misplaced && r.kind != kindBegin {
+		stranger = true
+	}
 	if higher || other {
 		s.upload = upload{}
 	}

@@ -193,6 +193,9 @@ func (w *Writer) put(ctx context.Context, k kind, keep Pos, body ...[]byte) (Pos
 		w.number++ // each try has its own; see "Lost answers" in the package comment
 		id := recordID{w.opt.ID, w.number}
 		r := record{kind: k, incarnation: w.line.incarnation, id: id, count: w.count, keep: keep}
+		if k == kindBegin {
+			body = [][]byte{encodePredecessor(w.last)}
+		}
 		w.buf = appendRecord(w.buf[:0], w.seed, r, body...)
 		if size, most := len(w.buf), w.log.MaxEntry(); size > most {
 			w.buf = nil

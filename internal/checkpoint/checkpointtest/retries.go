@@ -91,3 +91,25 @@ func lateTryAndWriter(t *testing.T, s Subject) {
 	wantError(t, w.Append(limited(t), []byte("4")), checkpoint.ErrWentBack)
 	wantError(t, w.Rebegin(limited(t)), checkpoint.ErrFenced)
 }
+
+// lateBegin: the log goes back, and a paused incarnation fills it to the same length with another past. Then the
+// records of its successor arrive. The begin record alone is harmless, but the next one does not continue that past.
+func lateBegin(t *testing.T, s Subject) {
+	s.needVanish(t)
+	paused, _ := mustOpen(t, s.Log)
+	begun := entries(t, s.Log, count3, 0, checkpoint.End)
+	mustOpen(t, s.Log)
+	w, _ := mustOpen(t, s.Log)
+	from := w.Last()
+	mustRecord(t, w, "1")
+	late := entries(t, s.Log, count3, from, checkpoint.End)
+
+	goBack(t, s, begun)
+	mustUpload(t, paused, true, "") // one entry, and no determinant record
+	at := mustAppend(t, s, count3, from-1, string(late[0].Data))
+	h, err := checkpoint.Peek(limited(t), s.Log, count3, small)
+	must.Do(t, err)
+	wantHistory(t, h, []string{""}, nil)
+	mustAppend(t, s, count3, at, string(late[1].Data))
+	wantRefusal(t, s.Log)
+}

@@ -37,6 +37,7 @@ var writerCases = []testCase{
 	{"a late try and a follower", lateTryAndFollower},
 	{"a late try and an interrupted reading", lateTryAndReader},
 	{"a late try and its writer", lateTryAndWriter},
+	{"a late begin record", lateBegin},
 }
 
 // impatient gives up after some tries.
