@@ -56,6 +56,8 @@
 // snapshot is passed over for the one before. A damaged or missing determinant record that no later snapshot covers cannot
 // be replaced: Open fails with ErrDamaged rather than restore a state that no task ever had. Only the loss of an alias's
 // newest entries, as after a power cut, leaves no trace: then the history is complete but earlier.
+// If a log has gone back and is damaged as well, a stray record beside an unreadable or missing entry can hide the
+// damage.
 //
 // Caveats: History holds the chain in memory, once. A task that has called Rebegin cannot be restored until its next
 // full snapshot is committed, unless the log had lost nothing that a restore needs.
