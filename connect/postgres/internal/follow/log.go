@@ -19,10 +19,10 @@ type log struct {
 	bindings map[uint32][]binding
 
 	// The running transaction.
-	commit  commit // zero: there is none
-	xid     uint32
-	seen    int64 // its messages
-	visible bool  // other sessions see it
+	commit commit // zero: there is none
+	xid    uint32
+	seen   int64 // its messages
+	noted  bool  // see noteCommit
 
 	behind  bool // the last transaction was sent long after its commit
 	overdue bool // the next commit ends the round
@@ -164,7 +164,7 @@ func (r *reader) apply(ctx context.Context, kind byte, m []byte, sent int64) err
 			return errMessage
 		}
 		r.commit, r.xid = commitOf(m), binary.BigEndian.Uint32(m[16:])
-		if r.seen, r.visible, r.behind = 0, false, sent-r.commit.Micros > behindPace.Microseconds(); r.at.In != r.commit.LSN {
+		if r.seen, r.noted, r.behind = 0, false, sent-r.commit.Micros > behindPace.Microseconds(); r.at.In != r.commit.LSN {
 			r.at.In, r.at.Rows = r.commit.LSN, 0
 		}
 	case 'C':
@@ -192,15 +192,6 @@ func (r *reader) apply(ctx context.Context, kind byte, m []byte, sent int64) err
 		return r.change(ctx, kind, m)
 	}
 	return nil
-}
-
-// awaitCommit waits until SQL sees the running transaction.
-func (r *reader) awaitCommit(ctx context.Context) error {
-	if r.visible {
-		return nil
-	}
-	r.visible = true
-	return r.await(ctx, fmt.Sprintf("transactionid = '%d' AND mode = 'ExclusiveLock'", r.xid))
 }
 
 // bind takes the columns that the next rows of a table have. They may follow a change of the schema.
@@ -245,6 +236,9 @@ func (r *reader) wants(t *source) bool { return r.commit.LSN >= r.at.Plan.Marks[
 
 // add puts a change before the others of its message.
 func (r *reader) add(all *Event, e Event, t *source) {
+	if !t.Stream {
+		r.noteCommit()
+	}
 	if e.target, e.LSN, e.micros = int32(t.index), uint64(r.commit.LSN), r.commit.Micros; all.Op != 0 {
 		e.next = new(*all)
 	}

@@ -1,6 +1,7 @@
 package follow
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -37,6 +38,7 @@ type reader struct {
 	copier
 	log
 	keyArena arena
+	unseen   []uint32 // transactions that were read, and that SQL may not see yet
 
 	unflushed bool // the queue has rows that were read by SQL
 	fuzzy     lsn  // before it, a table may lack a row that the log updates
@@ -89,6 +91,10 @@ func (r *reader) Read(ctx context.Context, into *connect.Batch[Event, Position])
 		}
 		if r.unflushed {
 			r.queue = nil
+		}
+		if err := r.awaitCommits(ctx); err != nil {
+			r.queue = nil
+			r.failed = cmp.Or(r.failed, err)
 		}
 		if len(r.queue) == 0 && r.failed == nil && (r.at.LSN != was.LSN || r.at.Plan != was.Plan || r.busy) {
 			into.Skip(r.at)
@@ -258,6 +264,9 @@ func (r *reader) pace() time.Duration {
 
 // end ends a round, unless the catalog has changed.
 func (r *reader) end(ctx context.Context) error {
+	if err := r.awaitCommits(ctx); err != nil {
+		return err
+	}
 	if err := r.review(ctx); err != nil || r.wire == nil {
 		return err
 	}
