@@ -126,6 +126,9 @@ func nights() []step {
 		{name: "coordinator", args: []string{"go", "test", "-count=1", "-timeout=8h", "./internal/sim", "-run", "^TestCoordinator$", "-seeds", "20000"}},
 		{name: "trouble", args: []string{"go", "test", "-count=1", "-timeout=8h", "./internal/sim", "-run", "^TestTrouble$", "-seeds", "20000"}},
 		sweep("clustersim", "./internal/sim/clustersim"),
+		{name: "restores", args: []string{
+			"go", "test", "-count=1", "-timeout=8h", "./internal/sim/clustersim", "-run", "^TestRestores$", "-seeds", "20000",
+		}},
 	}
 }
 

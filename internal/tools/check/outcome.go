@@ -81,6 +81,26 @@ func readOutcome(events []byte) (o outcome) {
 	return o
 }
 
+// opening returns the first messages of a failure's output, each on a new line. The check ends with them, since a
+// reader may get only the last lines of a long run.
+func opening(output string) string {
+	const mostLines, mostRunes = 4, 400
+	var b strings.Builder
+	lines := 0
+	for line := range strings.Lines(output) {
+		line = strings.TrimSpace(line)
+		if line == "" || line == "FAIL" || strings.HasPrefix(line, "--- ") {
+			continue
+		}
+		fmt.Fprintf(&b, "\n    %.*s", mostRunes, line)
+		lines++
+		if lines == mostLines {
+			break
+		}
+	}
+	return b.String()
+}
+
 func topLevel(test string) string {
 	top, _, _ := strings.Cut(test, "/")
 	return top

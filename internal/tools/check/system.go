@@ -129,7 +129,8 @@ func (r *testRun) runPackage(ctx context.Context, dir string, system []string, a
 	if err != nil {
 		r.failed += max(1, len(o.failed)+len(o.late))
 		fmt.Fprintf(r.out, "%sFAIL  %s\n", o.text, dir)
-		return fmt.Errorf("%s: %w", strings.Join(slices.Concat([]string{dir}, o.failed, o.late), " "), err)
+		names := strings.Join(slices.Concat([]string{dir}, o.failed, o.late), " ")
+		return fmt.Errorf("%s: %w%s", names, err, opening(o.text+o.whyLate))
 	}
 	fmt.Fprintf(r.out, "ok    %-44s %4d tests %6.1f s, CPU %4.0f s  %s\n", dir, len(o.passed), time.Since(began).Seconds(),
 		o.cpu.Seconds(), strings.Join(o.slow, ", "))

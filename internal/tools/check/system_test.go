@@ -46,6 +46,9 @@ func TestRetry(t *testing.T) {
 		if len(tries) != want.tries || len(r.flaky) != want.flaky || (err == nil) != want.passes || !strings.Contains(printed, want.prints) {
 			t.Errorf("%s ran %d times, flaky %v, error %v; want %+v. It printed:\n%s", test, len(tries), r.flaky, err, want, printed)
 		}
+		if err != nil && !strings.Contains(err.Error(), want.prints) {
+			t.Errorf("the error of %s does not say %q: %v", test, want.prints, err)
+		}
 	}
 }
 
