@@ -243,26 +243,28 @@ const (
 // WithIfLost decides what a run does that finds no log, but backups where WithSavepointEvery writes them. With a log it has
 // no effect, so it may be given at every start. LostRefuse and LostResume also fail if the backups cannot be listed.
 //
-// LostResume fails if the newest backup is damaged, or if two jobs of one name write backups there. The sinks in writeAgain
-// may repeat their output since the backup, at each resume and at no other start; each start refuses a name that is no sink.
+// LostResume fails if the newest backup is damaged, or if two jobs of one name write backups there. It acts as
+// WithRestore does: sinks repeat their output since the backup, and sources pass over input that is gone. If writeAgain
+// names sinks, it only lets those repeat their output; each start refuses a name that is no sink.
 // Choices such as WithDropState and WithWriteAgain count only if the job had not applied them before that backup.
 //
 // The default is LostRefuse for backups in S3 of a run that keeps its log. Otherwise the run starts empty, and warns. With
-// this option or that default, a job that has begun anew takes its first backup at once.
+// this option or that default, a job that has begun anew or moved its state takes a backup at once.
 func WithIfLost(what IfLost, writeAgain ...string) Option {
 	return func(c *config) { c.run.IfLost, c.run.LostAgain = string(what), writeAgain }
 }
 
 // WithDropState gives up the state of a step, or one field of it, "step.Field", at a start from a savepoint or after a
-// drain. Without it, state that the program cannot take stops the start. For a step of
-// stream.AssignTime it resets event time, also in the steps that go by it.
+// drain. Without it, the state of a removed step stays dormant, and other state that the program cannot take stops
+// the start. For a step of stream.AssignTime it resets event time, also in the steps that go by it.
 //
-// Like WithRenameState and WithWriteAgain it has its effect once: the log notes it, and later starts pass over it. To
-// have the effect a second time, give the option twice.
+// Like WithRenameState and WithWriteAgain it has its effect once: the log notes it, and later starts pass over it.
+// After a start without it, it counts again at a start that needs it. To force the effect, give the option twice.
 func WithDropState(name string) Option { return choice(local.DropState, name) }
 
 // WithKeepState keeps the state of a step although the program gives it another meaning: the step has
-// another key function, grouping or aggregation. The entries stay as they are. See WithDropState.
+// another key function, grouping or aggregation. The entries stay as they are. For a removed step it
+// confirms that no new step is to take the state, which stays dormant. See WithDropState.
 func WithKeepState(step string) Option { return choice(local.KeepState, step) }
 
 // WithRenameState gives the state of the step that was called was to the one that is called is. See WithDropState.

@@ -37,7 +37,7 @@ type Report struct {
 // A Change is one thing that has become of a step's state, when it moved to this program.
 type Change struct {
 	Step   string `json:"step"`
-	Action string `json:"action"` // kept, added, removed, dropped, renamed, rescaled, converted or warning
+	Action string `json:"action"` // kept, added, removed, dormant, dropped, renamed, rescaled, converted or warning
 	Detail string `json:"detail,omitempty"`
 }
 

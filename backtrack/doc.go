@@ -185,6 +185,7 @@
 //   - K1: a parked task runs its operator only while a target has, or needs, output that it has not emitted again. It takes one
 //     item at a time, unless it is known to have come further. So it never meets a tuple that it has failed at,
 //     but for a sink whose record needs a later one (docs/design/savepoints.md), and a call that was suspended (L4).
+//     Status.Seen tells the task how far that goes, so it need not call a fused ForEach again.
 //   - K2: a task without a record of its turns tells its source, item by item, what it needs for that.
 //   - K3: during the drain its sources send it all that they have, beyond their bounds. They are clean once it has received that.
 //     It is clean only when each has answered its hello, and so listens to no earlier incarnation. Each names the

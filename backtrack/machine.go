@@ -360,6 +360,7 @@ func (m *machine) Status() *recovery.Status {
 	s.Retained = m.RetainedBytes
 	s.Wake = m.wake()
 	s.Queued, s.Waiting, s.Unconsumed, s.Holders = 0, 0, nil, m.holders()
+	s.Seen = m.appendSeen(s.Seen[:0])
 	for i := range m.in {
 		in := &m.in[i]
 		if len(in.asked) > 0 {

@@ -65,11 +65,22 @@ func (m *machine) obliged() bool { return m.short() || m.owes() || m.Spout && m.
 // inDebt it never errs, since one tuple too many may end the process.
 func (m *machine) owes() bool {
 	for o := range m.out {
-		if out := &m.out[o]; max(out.Released, out.Consumed, out.needs) > m.emitted(out) {
+		if out := &m.out[o]; out.seen() > m.emitted(out) {
 			return true
 		}
 	}
 	return false
+}
+
+// seen returns the last item that the target has or needs.
+func (out *output) seen() msgid.Seq { return max(out.Released, out.Consumed, out.needs) }
+
+// appendSeen appends recovery.Status.Seen.
+func (m *machine) appendSeen(all []msgid.Seq) []msgid.Seq {
+	for o := 0; m.parked && o < len(m.out); o++ {
+		all = append(all, m.out[o].seen())
+	}
+	return all
 }
 
 // unordered reports whether the task has one input, and no record of how far it has consumed that.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/askback/askback/internal/base/stack"
 	"github.com/askback/askback/msgid"
 )
 
@@ -61,9 +62,9 @@ type PanicError struct {
 	Stack []byte // of the goroutine, as debug.Stack formats it
 }
 
-// Error returns the panic's value and the stack.
+// Error returns the panic's value, the innermost frame of the program's own code, and the stack.
 func (e *PanicError) Error() string {
-	return fmt.Sprintf("task %v panicked: %v\n%s", e.Alias, e.Value, e.Stack)
+	return fmt.Sprintf("task %v panicked: %v\n%s", e.Alias, e.Value, stack.UserFirst(e.Stack))
 }
 
 // An OutageError reports that an outside system is not available: a disk is full, a server does not answer, a permission is

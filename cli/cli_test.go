@@ -32,6 +32,8 @@ func TestMain(m *testing.M) {
 	switch os.Getenv("CLI_TEST_PROGRAM") {
 	case "squares":
 		cli.Main(squares(20_000))
+	case "labels":
+		labels().Main()
 	case "own":
 		own().Main()
 	case "endless":
@@ -277,7 +279,7 @@ func TestInterrupted(t *testing.T) {
 // If an operator does not return when the run is interrupted, its name comes with that.
 func TestInterruptedWhileStuck(t *testing.T) {
 	suite.System(t)
-	if got := interrupted(t, "stuck", "50ms"); !strings.HasPrefix(got, "stuck: interrupted; ") || !strings.Contains(got, `operator "waits"`) {
+	if got := interrupted(t, "stuck", "50ms"); !strings.Contains("\n"+got, "\nstuck: interrupted; ") || !strings.Contains(got, `operator "waits"`) {
 		t.Error(got)
 	}
 }

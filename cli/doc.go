@@ -44,6 +44,8 @@
 // dropped. A second signal, or --drain-timeout, stops it at once. After that, or a crash, run the same program with
 // --drain before you change it; with --keep-program the changed program does that. Any other run stops at the first signal.
 //
+// Warnings and errors go to standard error. With --stay-up a run that has failed keeps its web UI and probes for a time.
+//
 // In a container, Go's memory limit is nine tenths of the container's, unless GOMEMLIMIT or the program sets one.
 //
 // # Exit statuses

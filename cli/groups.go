@@ -38,6 +38,6 @@ var flagGroups = []flagGroup{
 	{
 		title:    "Inspect and test",
 		common:   []string{"plan", "http", "json", "kill"},
-		advanced: []string{"seed", "dot", "probes", "replay", "task-log", "no-output", "version", helpAll},
+		advanced: []string{"seed", "dot", "probes", "stay-up", "replay", "task-log", "no-output", "version", helpAll},
 	},
 }

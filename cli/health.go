@@ -8,15 +8,17 @@ import (
 	"github.com/askback/askback/internal/metrics/probe"
 )
 
-// serveHealth serves the page, /readyz, /livez and /metrics on an address of loopback, until close is called.
-func serveHealth(address string) (h *askback.Health, close func(), err error) {
-	h = &askback.Health{}
-	_, close, err = probe.Serve(probe.Address{Listen: address}, probe.Handlers{Ready: h, Metrics: h.Metrics(), Page: h.Page()})
+// serveHealth serves the page, /readyz, /livez and /metrics on an address of loopback, until the servers are closed.
+func serveHealth(address string, all *servers) (*askback.Health, error) {
+	h := &askback.Health{}
+	handlers := probe.Handlers{Ready: h, Metrics: all.metrics(h.Metrics()), Page: all.page(h.Page())}
+	_, stop, err := probe.Serve(probe.Address{Listen: address}, handlers)
 	switch {
 	case errors.Is(err, probe.ErrAddress):
-		return nil, nil, wrong("--http: %w", err)
+		return nil, wrong("--http: %w", err)
 	case err != nil:
-		return nil, nil, fmt.Errorf("--http: %w", err)
+		return nil, fmt.Errorf("--http: %w", err)
 	}
-	return h, close, nil
+	all.closers = append(all.closers, stop)
+	return h, nil
 }

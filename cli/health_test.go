@@ -9,8 +9,9 @@ import (
 )
 
 func TestServeHealth(t *testing.T) {
+	all := new(servers)
 	for _, address := range []string{"8080", "0.0.0.0:0", "example.com:80", "[::]:0"} {
-		if _, _, err := serveHealth(address); err == nil || !strings.Contains(err.Error(), "--http") {
+		if _, err := serveHealth(address, all); err == nil || !strings.Contains(err.Error(), "--http") {
 			t.Errorf("%s: %v", address, err)
 		}
 	}
@@ -19,11 +20,11 @@ func TestServeHealth(t *testing.T) {
 		t.Fatal(err)
 	}
 	address := free.Addr().String()
-	if _, _, err := serveHealth(address); err == nil || !strings.Contains(err.Error(), "in use") {
+	if _, err := serveHealth(address, all); err == nil || !strings.Contains(err.Error(), "in use") {
 		t.Errorf("an address in use: %v", err)
 	}
 	_ = free.Close()
-	_, stop, err := serveHealth(address)
+	_, err = serveHealth(address, all)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,7 +39,7 @@ func TestServeHealth(t *testing.T) {
 			t.Errorf("%s: status %d, want %d", path, r.StatusCode, want)
 		}
 	}
-	stop()
+	all.close()
 	if _, err := http.Get("http://" + address + "/livez"); err == nil {
 		t.Error("it answers after the end")
 	}

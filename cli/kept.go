@@ -1,146 +1,169 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"io"
+	"flag"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime/debug"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/askback/askback"
+	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/local"
+	"github.com/askback/askback/internal/status/health"
 )
 
-// Only the program that wrote a log can replay it, and a new image replaces that program. So
-// --keep-program keeps it beside the log:
-//
-//	DIR/programs/NAME/program.exe   NAME is that of local.Writers
-//	DIR/programs/NAME/arguments     each ends with a zero byte
-//	DIR/programs/NAME/tried-drain   an attempt has begun; also tried-park
-//
-// An attempt is noted on disk because it may end the whole container, as when it runs out of memory.
-// These names and keptVariable are shared between releases.
+// Only the program that wrote a log can replay it, and only with the settings that it had. A deploy
+// replaces both, so --keep-program keeps them beside the log (kept_copy.go). After a kill the next
+// program has the kept one drain the log (kept_attempt.go), and then takes over.
+
+// These variables instruct a kept program. Releases share them. We add no flags, since the program
+// may have its own of those names.
 const (
-	keptDir       = "programs"
-	keptProgram   = "program.exe" // Windows needs the ending
-	keptArguments = "arguments"
-	keptTried     = "tried-"
-
-	// keptVariable tells a kept program what to do: "drain" or "park", a space, and the directory.
-	// We add no flags, since the program may have its own of those names.
-	keptVariable = "ASKBACK_KEPT"
+	keptVariable          = "ASKBACK_KEPT"           // "drain" or "park", a space, and the directory
+	keptBuiltVariable     = "ASKBACK_KEPT_BUILT"     // its record.Built, which new values must not change
+	keptImpatientVariable = "ASKBACK_KEPT_IMPATIENT" // "true": see attempt.impatient
 )
 
-// A handover ends a run whose log the kept program must first drain or park.
-type handover struct{ dir, how string }
+// errHandover ends a run whose log the kept program must first drain or park.
+var errHandover = errors.New("the earlier program has yet to drain its log")
 
-func (h *handover) Error() string { return "the earlier program has yet to " + h.how + " its log" }
+// A keeper implements --keep-program for one start.
+type keeper struct {
+	line  *line
+	story *story
+	now   record // of this program
 
-// runKeeping calls run, and again after each handover. A signal is the end of ctx.
-func (l *line) runKeeping(ctx context.Context, s *story, run func(askback.Option) (*askback.Report, error)) (*askback.Report, error) {
+	last     keptCopy  // of the program that has written the log; "" until it is needed
+	was      record    // of that one
+	attempts []attempt // that are left
+	current  attempt
+}
+
+// newKeeper returns nil without --keep-program. With it the environment counts as part of the program.
+// It is called before Build, which may set variables.
+func (l *line) newKeeper(s *story) *keeper {
 	if !l.service.keepProgram {
+		return nil
+	}
+	now := record{Settings: append(l.split(l.whole), variableSettings(l.secretEnv)...)}
+	l.ownFlags.VisitAll(func(f *flag.Flag) { now.Flags = append(now.Flags, "--"+f.Name) })
+	l.built += local.EnvironmentMark + environmentDigest(now.Settings)
+	now.Built = l.built
+	return &keeper{line: l, story: s, now: now}
+}
+
+func (l *line) split(args []string) []setting { return commandSettings(args, l.ourFlags, l.ownFlags) }
+
+// run calls run, and again after each attempt. A signal is the end of ctx. The keeper may be nil.
+func (k *keeper) run(ctx context.Context, run func(askback.Option) (*askback.Report, error)) (*askback.Report, error) {
+	if k == nil {
 		return run(nil)
 	}
-	keeps := local.Option[askback.Option](func(c *local.Config) {
-		c.OnWriters = func(w local.Writers) error { return l.onWriters(s, w) }
-	})
+	keeps := local.Option[askback.Option](func(c *local.Config) { c.OnWriters = k.onWriters })
 	for {
 		report, err := run(keeps)
-		h, due := errors.AsType[*handover](err)
-		if !due {
+		if !errors.Is(err, errHandover) {
 			return report, err
 		}
-		s.line("earlier", "the last run has left no savepoint, so its program first runs with --%s", h.how)
-		if err := l.runKept(ctx, s, h); ctx.Err() != nil {
+		k.story.line("earlier", "the last run has left no savepoint, so its program first runs with %v", k.current)
+		err = k.runKept(ctx)
+		_ = os.Remove(k.last.note(k.current)) // the container has survived it
+		if ctx.Err() != nil {
 			return nil, ctx.Err()
-		} else if err != nil {
-			s.line("earlier", "its --%s has failed: %v", h.how, err)
+		}
+		if err != nil {
+			k.story.line("earlier", "its --%s has failed: %v", k.current.how, err)
 		}
 	}
 }
 
-// onWriters returns the next handover, or else keeps this program. A run that can do neither goes
-// on as without the flag, which refuses a log that it cannot replay.
-func (l *line) onWriters(s *story, w local.Writers) error {
-	all := filepath.Join(l.dir, keptDir)
-	last := filepath.Join(all, filepath.Base(w.Last))
-	_, missing := os.Stat(filepath.Join(last, keptArguments))
-	if w.Needed && missing != nil {
-		s.line("earlier", "the last run has left no savepoint, and no copy of its program: %v", missing)
-	} else if w.Needed {
-		for _, how := range []string{"drain", "park"} {
-			if note, err := os.OpenFile(filepath.Join(last, keptTried+how), os.O_CREATE|os.O_EXCL, 0o600); err == nil {
-				_ = note.Close() // it is empty
-				return &handover{last, how}
-			} else if !errors.Is(err, os.ErrExist) {
-				s.line("earlier", "its program cannot be run with --%s: %v", how, err)
-			}
-		}
+// onWriters returns errHandover if an attempt is due, or else keeps this program. A run that has no
+// attempt left goes on as without the flag, which refuses a log that it cannot replay.
+func (k *keeper) onWriters(w local.Writers) error {
+	all := filepath.Join(k.line.dir, keptDir)
+	last := keptCopy(filepath.Join(all, filepath.Base(w.Last)))
+	if w.Needed && last != k.last {
+		k.planAttempts(last)
 	}
-	_, _ = os.Remove(filepath.Join(last, keptTried+"drain")), os.Remove(filepath.Join(last, keptTried+"park")) // the next start tries again
-	entries, _ := os.ReadDir(all)
-	for _, e := range entries {
-		if !w.Needed && e.Name() != w.Last && e.Name() != w.Own {
-			_ = os.RemoveAll(filepath.Join(all, e.Name())) // else it only takes room
-		}
+	if w.Needed && k.nextAttempt() {
+		return errHandover
 	}
-	if w.Needed && w.Last == w.Own && missing == nil { // this start may be refused, and the kept arguments are those that can drain
+	if !w.Needed && k.current.guess {
+		k.story.warn("the earlier program has finished only with %v: %s", k.current, lifecycle.Unchecked)
+	}
+	last.forgetAttempts()
+	usable := k.was.Settings != nil
+	if !w.Needed || usable {
+		prune(all, w)
+	}
+	if w.Needed && usable && w.Last == w.Own { // this start may be refused, and the kept settings are those that can drain
 		return nil
 	}
-	if err := keep(filepath.Join(all, w.Own), l.whole); err != nil {
-		s.line("warning", "--keep-program: %v; if this run is killed, drain it with this program before you change that", err)
+	if err := keptCopy(filepath.Join(all, w.Own)).write(k.now); err != nil {
+		k.story.warn("--keep-program: %v; if this run is killed, drain it with this program before you change that", err)
 	}
 	return nil
 }
 
-// keep copies this program into a directory, unless it is there. The arguments come last.
-func keep(dir string, args []string) error {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
+// planAttempts checks the copy of the last program, and lists the attempts with it.
+func (k *keeper) planAttempts(last keptCopy) {
+	k.last, k.was, k.attempts = last, record{}, nil
+	was, err := last.read(k.line.split)
+	if err != nil {
+		k.story.warn("the last run has left no savepoint, and no usable copy of its program: %v", err)
+		return
 	}
-	if _, err := os.Stat(filepath.Join(dir, keptProgram)); err != nil {
-		self, err := os.Open("/proc/self/exe") // the file that runs, even if a deploy has replaced it
-		if err != nil {
-			path, _ := os.Executable()
-			if self, err = os.Open(path); err != nil {
-				return err
-			}
-		}
-		if err := errors.Join(writeWhole(filepath.Join(dir, keptProgram), self, 0o700), self.Close()); err != nil {
-			return err
-		}
+	k.was, k.attempts = was, last.reorder(attemptsFor(was, k.now))
+	addresses, others := was.changes(k.now)
+	changed := append(others, addresses...)
+	if len(changed) > 0 {
+		k.story.line("earlier", "changed since the last run: %s", strings.Join(changed, ", "))
 	}
-	return writeWhole(filepath.Join(dir, keptArguments), strings.NewReader(strings.Join(args, "\x00")+"\x00"), 0o600)
 }
 
-// writeWhole makes a file that is whole or not there, also after a power cut.
-func writeWhole(path string, from io.Reader, mode os.FileMode) error {
-	file, err := os.OpenFile(path+".tmp", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, mode)
-	if err != nil {
-		return err
+// nextAttempt makes the next attempt the current one, and reports whether there is one.
+func (k *keeper) nextAttempt() bool {
+	for len(k.attempts) > 0 {
+		k.current, k.attempts = k.attempts[0], k.attempts[1:]
+		err := k.last.begin(k.current)
+		if err == nil {
+			return true
+		}
+		k.story.line("earlier", "its program cannot be run with %v: %v", k.current, err)
 	}
-	_, err = io.Copy(file, from)
-	if err = errors.Join(err, file.Sync(), file.Close()); err != nil {
-		return errors.Join(err, os.Remove(file.Name()))
-	}
-	return os.Rename(file.Name(), path)
+	return false
 }
 
-// runKept runs a kept program with its arguments and this one's environment.
-func (l *line) runKept(ctx context.Context, s *story, h *handover) error {
-	text, err := os.ReadFile(filepath.Join(h.dir, keptArguments))
-	if err != nil {
-		return err
+// prune removes the copies of all programs but these two.
+func prune(all string, w local.Writers) {
+	entries, _ := os.ReadDir(all)
+	for _, e := range entries {
+		if e.Name() != w.Last && e.Name() != w.Own {
+			_ = os.RemoveAll(filepath.Join(all, e.Name())) // else it only takes room
+		}
 	}
+}
+
+// runKept makes the current attempt.
+func (k *keeper) runKept(ctx context.Context) error {
+	a := k.current
 	debug.FreeOSMemory() // the two share one limit
-	cmd := exec.CommandContext(ctx, filepath.Join(h.dir, keptProgram), strings.Split(strings.TrimSuffix(string(text), "\x00"), "\x00")...)
+	cmd := exec.CommandContext(ctx, k.last.path(keptProgram), k.was.arguments(k.now, a.fresh)...)
 	cmd.Args[0] = os.Args[0]
-	cmd.Env = append(os.Environ(), keptVariable+"="+h.how+" "+l.dir)
-	cmd.Stdout, cmd.Stderr = s.out, s.err
+	cmd.Env = k.was.environment(k.now, a.fresh)
+	cmd.Env = append(cmd.Env, keptVariable+"="+a.how+" "+k.line.dir, keptBuiltVariable+"="+k.was.Built)
+	if a.impatient {
+		cmd.Env = append(cmd.Env, keptImpatientVariable+"=true")
+	}
+	cmd.Stdout, cmd.Stderr = k.story.out, k.story.err
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	return cmd.Run()
 }
@@ -154,4 +177,35 @@ func (l *line) asKept() {
 	}
 	l.dir, l.drain, l.park, l.given["drain-timeout"] = dir, true, how == "park", true
 	l.service, l.http, l.json, l.kills, l.state.from = serviceFlags{}, "", false, 0, ""
+	l.built = cmp.Or(os.Getenv(keptBuiltVariable), l.built)
+	l.impatient = os.Getenv(keptImpatientVariable) == "true"
+}
+
+// patience is how long an impatient program waits for the outside, unless --drain-timeout is shorter.
+const patience = 10 * time.Second
+
+// errGaveUp ends an impatient program. It has no remedy, since the next attempt follows by itself.
+var errGaveUp = errors.New("the earlier program gives up")
+
+// giveUpAtOutage returns the option that makes a kept program impatient; nil if it is not.
+func (l *line) giveUpAtOutage(giveUp context.CancelCauseFunc) askback.Option {
+	if !l.impatient {
+		return nil
+	}
+	limit := min(patience, cmp.Or(l.drainLimit, patience))
+	return local.Option[askback.Option](func(c *local.Config) {
+		report := c.OnProgress
+		c.OnProgress = func(p local.Progress) {
+			if report != nil {
+				report(p)
+			}
+			for i := range p.Tasks {
+				problem := p.Tasks[i].Problem
+				if problem != nil && problem.Kind == health.Outage && time.Since(problem.Since) >= limit {
+					giveUp(fmt.Errorf("%w after an outage of %v in task %v", errGaveUp, limit, problem.Task))
+					return
+				}
+			}
+		}
+	})
 }

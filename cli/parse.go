@@ -46,6 +46,9 @@ type line struct {
 	stateDir   string
 	maxRecord  sizes.Bytes
 	built      string // see digest
+	impatient  bool   // see attempt
+
+	ourFlags, ownFlags *flag.FlagSet // that have read it
 }
 
 // later declares the flags of every program that came after programs could have flags of their own. Each gives way
@@ -163,7 +166,7 @@ func (p *Program) parseOnce(args []string) (*line, error) {
 	if err := l.check(); err != nil {
 		return nil, err
 	}
-	l.built = l.digest(own)
+	l.built, l.ourFlags, l.ownFlags = l.digest(own), ours, own
 	// The program may ask its set for the arguments, too.
 	return l, own.Parse(append([]string{"--"}, l.args...))
 }
@@ -265,6 +268,8 @@ func (l *line) check() (err error) {
 		return wrong("--max-record %v: want 1 to 64MiB", &l.maxRecord)
 	case l.service.keepProgram && l.dir == "":
 		return wrong("--keep-program keeps the program beside its log: name the directory by --dir")
+	case l.service.stayUp < 0:
+		return wrong("--stay-up %v: want 0 or more", l.service.stayUp)
 	case l.kills < 0:
 		return wrong("--kill %d: want 0 or more", l.kills)
 	case l.given["strategy"]:

@@ -82,9 +82,7 @@ func (p *Program) main(ctx context.Context, args []string, out, complaints io.Wr
 		fmt.Fprintf(complaints, "%s: %v\n", p.Name, err)
 		return exitInterrupted
 	}
-	for line := range strings.Lines(err.Error()) { // several errors are a line each
-		fmt.Fprintf(complaints, "%s: %s\n", p.Name, strings.TrimRight(line, "\n"))
-	}
+	p.complain(complaints, err)
 	return exitFailed
 }
 

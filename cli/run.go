@@ -17,7 +17,6 @@ import (
 	"golang.org/x/term"
 
 	"github.com/askback/askback"
-	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/base/capacity"
 	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/executor/inject"
@@ -37,47 +36,67 @@ func (p *Program) run(ctx context.Context, l *line, out, complaints io.Writer) e
 	}
 	capacity.Follow()
 	l.asKept()
-	probed, unprobe, err := l.service.serveProbes() // before Build, which may take long
+	serving := new(servers)
+	defer serving.close()
+	probed, err := l.service.serveProbes(serving) // before Build, which may take long
 	if err != nil {
 		return err
 	}
-	defer unprobe()
+	var watched askback.Option
+	if l.http != "" {
+		health, err := serveHealth(l.http, serving)
+		if err != nil {
+			return err
+		}
+		watched = askback.WithHealth(health)
+	}
+	err = p.runServed(ctx, l, serving, watched, probed, out, complaints)
+	p.stayUp(ctx, l, serving, complaints, err)
+	return err
+}
+
+// runServed builds the topology and runs it. Watched and probed connect it to the servers, and may be nil.
+func (p *Program) runServed(
+	ctx context.Context, l *line, serving *servers, watched, probed askback.Option, out, complaints io.Writer,
+) error {
+	s := &story{out: out, err: complaints, dryRun: l.state.dryRun}
+	if l.json {
+		s.out = complaints
+	}
+	keeper := l.newKeeper(s)
 	t, options, err := p.build(l, l.options())
 	if err != nil {
 		return err
 	}
-	s := &story{out: out, err: complaints}
-	if l.json {
-		s.out = complaints
+	ctx, giveUp := context.WithCancelCause(ctx)
+	defer giveUp(nil)
+	all := []askback.Option{askback.OnProgress(s.progress), askback.OnRecovery(s.recovery), askback.OnEvent(s.event), watched}
+	if l.service.stayUp > 0 {
+		all = append(all, local.Option[askback.Option](func(c *local.Config) { c.Postmortem = &serving.postmortem }))
 	}
-	all := []askback.Option{askback.OnProgress(s.progress), askback.OnRecovery(s.recovery), askback.OnEvent(s.event)}
-	if l.http != "" {
-		health, close, err := serveHealth(l.http)
-		if err != nil {
-			return err
-		}
-		defer close()
-		all = append(all, askback.WithHealth(health))
-	}
-	all = append(append(all, options...), probed)
+	all = append(append(all, options...), probed, l.giveUpAtOutage(giveUp))
 	stop, err := l.stopOf(ctx, t, all)
 	if err != nil {
 		return err
 	}
+	serving.topology = t.Name()
 	built := inject.Option[askback.Option](func(f *inject.Faults) {
 		f.Arguments = l.built
 		f.TooEarly = s.killedTooEarly
 	})
 	ended, told := make(chan struct{}), make(chan struct{})
 	go func() { defer close(told); s.stopping(ctx, stop.drains && !l.drain, ended) }()
-	report, err := l.runKeeping(ctx, s, func(keeps askback.Option) (*askback.Report, error) {
+	report, err := keeper.run(ctx, func(keeps askback.Option) (*askback.Report, error) {
 		return askback.Run(stop.ctx, t, append(all, stop.option, built, keeps)...)
 	})
 	close(ended)
 	<-told
 	s.wipe()
+	if err != nil && errors.Is(context.Cause(ctx), errGaveUp) {
+		return context.Cause(ctx)
+	}
 	if err == nil && local.Configured(all).DryRun {
-		s.line("dry run", "nothing has changed; --restore does the above")
+		s.line("dry run", "the state is as it was; --restore does the above")
 		return nil
 	}
 	interrupted := err != nil && ctx.Err() != nil && errors.Is(err, context.Canceled)
@@ -92,10 +111,6 @@ func (p *Program) run(ctx context.Context, l *line, out, complaints io.Writer) e
 		s.eventTime(report)
 	}
 	stuck, _ := errors.AsType[*askback.StuckError](err)
-	failed, tuple := errors.AsType[*bolt.TupleError](err)
-	if tuple && failed.Skip != "" && stop.keeps {
-		err = fmt.Errorf("%w\nto go on without this tuple, run the same command with --skip %s", err, failed.Skip)
-	}
 	switch {
 	case drained && err == nil, errors.Is(err, askback.ErrNotDrained):
 		return l.ended(s, t.Name(), report, err)
@@ -105,20 +120,9 @@ func (p *Program) run(ctx context.Context, l *line, out, complaints io.Writer) e
 		return fmt.Errorf("%w; run the same command again to go on from here", errInterrupted)
 	case interrupted:
 		return errInterrupted
-	case errors.Is(err, bolt.ErrOutputExists): // it has its own remedy, and the program is not at fault
-		return err
-	case tuple && report != nil && s.moves && !report.Moved: // so has that of a move
-		return err
-	case tuple && errors.Is(err, local.ErrSaved):
-		return fmt.Errorf("%w\nnothing is lost: repair the program and run the same command again, which goes on at that tuple, in the step that has failed; the repair may change the graph as an upgrade may", err)
-	case errors.Is(err, local.ErrSaved):
-		return fmt.Errorf("%w\nthe state is saved: the next run may be a changed program", err)
-	case tuple && l.drain:
-		return fmt.Errorf("%w\nnothing is lost: first mend that step for this tuple, change nothing else, and drain with that program", err)
-	case tuple && stop.keeps:
-		return fmt.Errorf("%w\nnothing is lost: repair the program and run the same command again, which goes on at that tuple, in the step that has failed", err)
 	case err != nil:
-		return err
+		onProbation := report != nil && s.moves && !report.Moved
+		return l.advise(err, stop.keeps && !onProbation)
 	}
 	s.summary(t.Name(), report)
 	return nil
@@ -201,6 +205,7 @@ func resultOf(name string, r *askback.Report, seed uint64, err error) result {
 type story struct {
 	mu       sync.Mutex
 	out, err io.Writer
+	dryRun   bool        // its warnings are its result
 	shown    bool        // a progress line, which the next line wipes
 	moves    bool        // the state does; it is told before the tasks begin
 	unsaved  atomic.Bool // the drain has left no savepoint
@@ -210,11 +215,22 @@ type story struct {
 	known []told // problems
 }
 
-func (s *story) line(what, format string, args ...any) {
+func (s *story) line(what, format string, args ...any) { s.print(s.out, what, format, args...) }
+
+// warn prints a warning, on standard error.
+func (s *story) warn(format string, args ...any) {
+	to := s.err
+	if s.dryRun {
+		to = s.out
+	}
+	s.print(to, "warning", format, args...)
+}
+
+func (s *story) print(to io.Writer, what, format string, args ...any) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.erase()
-	fmt.Fprintf(s.out, "%-9s %s\n", what, fmt.Sprintf(format, args...))
+	fmt.Fprintf(to, "%-9s %s\n", what, fmt.Sprintf(format, args...))
 }
 
 func (s *story) wipe() {
@@ -306,11 +322,11 @@ func (s *story) problems(p askback.Progress) {
 		}
 		if p.Elapsed >= t.again {
 			t.again = p.Elapsed + toldAgain
-			what := "waiting"
 			if warns(&x) {
-				what = "warning"
+				s.warn("%s · for %.0f s", x.Text, lasts.Seconds())
+			} else {
+				s.line("waiting", "%s · for %.0f s", x.Text, lasts.Seconds())
 			}
-			s.line(what, "%s · for %.0f s", x.Text, lasts.Seconds())
 		}
 		now = append(now, t)
 	}
@@ -346,13 +362,13 @@ func (s *story) event(e askback.Event) {
 		}
 		s.line("NOT SAVED", "%v", e.Err)
 	case askback.Notice:
-		what := "hint"
-		if e.Connection == "plan" {
-			what = "warning"
+		if errors.Is(e.Err, local.ErrWarning) {
+			s.warn("%s: %v", e.Connection, e.Err)
+		} else {
+			s.line("hint", "%s: %v", e.Connection, e.Err)
 		}
-		s.line(what, "%s: %v", e.Connection, e.Err)
 	case askback.UnsavedState, askback.Undrained:
-		s.line("hint", "%v", e)
+		s.warn("%v", e)
 	default:
 		s.line("transport", "%v", e)
 	}

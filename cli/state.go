@@ -35,7 +35,7 @@ func (s *stateFlags) declare(f *flag.FlagSet) {
 	f.DurationVar(&s.saveEvery, "savepoint-every", time.Hour, "with --savepoint-dir, the interval")
 	f.IntVar(&s.saveKeep, "savepoint-keep", 0, "with --savepoint-dir, the `number` of files to keep (default: all)")
 	f.StringVar(&s.ifLost, "if-lost", "", "`what` to do if there is no log, but --savepoint-dir has backups: refuse, resume (from the newest) or empty; it has no effect with a log (default: refuse for s3://, else start empty and warn)")
-	f.Func("if-lost-write-again", "let a `SINK` repeat its output since the backup that --if-lost resume begins from; repeatable. It has no effect at any other start", func(name string) error {
+	f.Func("if-lost-write-again", "let only this `SINK` repeat its output since the backup that --if-lost resume begins from; repeatable (default: all sinks)", func(name string) error {
 		if name == "" {
 			return errors.New("want the name of a sink")
 		}
@@ -53,13 +53,8 @@ func (s *stateFlags) declare(f *flag.FlagSet) {
 		was, is, _ := strings.Cut(names, "=")
 		return s.choose(askback.WithRenameState(was, is), nil, []string{names}, nil)
 	})
-	f.BoolFunc("restore", "go on from the restore point, not from the log: output since then comes again, and input that is gone is lost; counts once", func(text string) error {
-		on, err := strconv.ParseBool(text)
-		if on {
-			s.choices = append(s.choices, askback.WithRestore())
-		}
-		return err
-	})
+	f.BoolFunc("restore", "go on from the restore point, not from the log: output since then comes again, "+
+		"and input that is gone is lost; counts once. --restore=FILE takes a savepoint, and --restore=empty no state", s.setRestore)
 	f.BoolVar(&s.dryRun, "restore-dry-run", false, "print what --restore would lose and repeat, and change nothing")
 	f.Func("restore-point-every", "the `interval` of restore points; 0: keep none (default: a minute, and longer with large state)", func(text string) error {
 		every, err := time.ParseDuration(text)
@@ -86,6 +81,21 @@ func (s *stateFlags) choose(o askback.Option, drop, rename, again []string) erro
 		return &usageError{err}
 	}
 	s.choices = append(s.choices, o)
+	return nil
+}
+
+// setRestore takes a truth value, or what to restore from.
+func (s *stateFlags) setRestore(text string) error {
+	on, notBool := strconv.ParseBool(text)
+	switch {
+	case text == "":
+		return errors.New("want a savepoint, or empty")
+	case notBool != nil:
+		add := func(c *local.Config) { c.Choices = append(c.Choices, local.Restore+" "+text) }
+		s.choices = append(s.choices, local.Option[askback.Option](add))
+	case on:
+		s.choices = append(s.choices, askback.WithRestore())
+	}
 	return nil
 }
 

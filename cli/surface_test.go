@@ -79,6 +79,7 @@ func TestSurface(t *testing.T) {
 
 	l.JSON("PROGRAM", result{})
 	l.JSON("PROGRAM --replay", replayResult{})
+	l.JSON("PROGRAM --keep-program", record{})
 	l.JSON("PROGRAM submit", view.Topology{})
 	l.Covers(".")
 	l.Check()

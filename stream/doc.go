@@ -77,9 +77,10 @@
 //
 // # Changing a program
 //
-// After a drain, state moves to any changed program by the names of its steps, and new steps begin empty. State that the
-// program cannot take stops the start, until askback.WithDropState or WithRenameState names it, or Convert reads it;
-// docs/state.md has the cases. The program prints what it has kept, added and dropped.
+// After a drain, state moves to any changed program by the names of its steps, and new steps begin empty. The state
+// of a removed step stays dormant. Other state that the program cannot take stops the start, until
+// askback.WithDropState or WithRenameState names it, or Convert reads it; docs/state.md has the cases.
+// The program prints what it has kept, added and dropped.
 //
 // A log that is not drained needs a plan of the version that it names; --plan prints it. Another plan is refused with
 // askback.ErrOtherPlan, and the log stays as it is. The version covers:

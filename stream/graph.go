@@ -76,9 +76,11 @@ type node struct {
 	anyKey  bool                         // it emits in calls that belong to no key
 	sinkKey operator.NewHash             // of a KeyedSink; nil: it knows no key
 	timeOf  func(operator.Ref) time.Time // of AssignTime
+	filter  func(operator.Ref) bool      // of Filter
 
 	// Of a source, a sink and a Lookup.
 	from      any           // the Source
+	to        any           // the Sink
 	logAhead  *bool         // nil: the source decides
 	idleAfter time.Duration // 0: event time always waits for the source
 	writer    func() any    // makes a writer, for its optional interfaces

@@ -37,7 +37,11 @@ func (c *compiler) lowerStep(o *chain, n *node) operator.Step {
 		Ticks: n.tick != 0, Clocked: n.clocked, AllTime: n.state.Kind == meaning.AllTime, Assigns: n.assigns, Combines: n.combines,
 		Small: n.small, Detaches: n.kept.holdsViews(), DropsLate: n.dropsLate, Lateness: n.lateness, Conversions: n.conversions(),
 	}
-	s.Followed = c.followed[n]
+	s.Followed, s.Plain = c.followed[n], n.plain
+	s.Passes = n.assigns || n.filter != nil
+	if !n.nondeterministic && !n.hasPolicy() {
+		s.Keeps = n.filter
+	}
 	n.describe(&s)
 	for _, p := range n.ports {
 		s.Ports = append(s.Ports, operator.Port{Type: p.typ, Merged: len(p.edges) > 1})
@@ -96,6 +100,7 @@ func stateless(port operator.Push) *operator.Part {
 // meaning describes the operator for the plan's version.
 func (o *chain) meaning() *meaning.Operator {
 	m := &meaning.Operator{Identifies: writesAs[Identifier](o.nodes[0]), Warnings: o.warnings}
+	m.Display = o.display()
 	for _, n := range o.nodes {
 		if s := n.meaning(); s.Kind != "" {
 			m.Steps = append(m.Steps, s)

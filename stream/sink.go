@@ -28,6 +28,7 @@ func To[T any](in Stream[T], name string, to Sink[T]) *SinkStep[T] {
 	if keyed, ok := to.(KeyedSink[T]); ok && keyed.NewKey() != nil {
 		n.sinkKey = sinkKey(keyed)
 	}
+	n.to = to
 	n.writer = func() any { return to.New() }
 	n.make = func(x site) *operator.Part {
 		w := to.New()

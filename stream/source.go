@@ -10,6 +10,9 @@ import (
 //
 // A source that never ends may say so by a method Endless() bool. The plan then warns of a fold that waits for its end.
 // One whose input may vanish at any moment says so by a method Volatile() bool. Stream.LogAhead is then the default.
+//
+// For the web UI, a method DisplayName() string names what the source reads, such as "topic orders". All who may view
+// the job see that, so it must hold no secret. A method LagUnit() string names the unit of its lag, such as "bytes".
 type Source[T any] interface {
 	// New returns the reader of one task. Tasks share no reader.
 	New() Reader[T]
@@ -40,7 +43,7 @@ type Reader[T any] interface {
 // A Sink has an effect outside for each value of type T. A topology makes one Writer for each task.
 //
 // The writers of a sink with a method Every() time.Duration are ticked on that interval, unless SinkStep.Tick sets another
-// one or Every returns 0.
+// one or Every returns 0. A method DisplayName() string names what the sink writes, as for a Source.
 type Sink[T any] interface {
 	// New returns the writer of one task. Tasks share no writer. It is also called when the topology is built, to find the
 	// optional interfaces of its writers.

@@ -25,8 +25,16 @@ func From[T any](t *Topology, name string, from Source[T]) Stream[T] {
 	n.from = from
 	n.make = func(x site) *operator.Part {
 		r, next := from.New(), operator.ByValue[T](x.push(out))
-		read := func(ctx context.Context) error { return r.Next(ctx, next) }
-		return &operator.Part{Reading: &operator.Reading{Reader: r, Read: read, Reject: n.rejecter(x)}}
+		reading := &operator.Reading{Reader: r, Reject: n.rejecter(x)}
+		isRecord, _ := recordTest(from).(func(T) bool)
+		count := func(v T) {
+			if isRecord == nil || isRecord(v) {
+				reading.Records++
+			}
+			next(v)
+		}
+		reading.Read = func(ctx context.Context) error { return r.Next(ctx, count) }
+		return &operator.Part{Reading: reading}
 	}
 	return streamOf[T](out)
 }
@@ -88,6 +96,7 @@ func TryMap[T, U any](in Stream[T], name string, f func(ctx context.Context, v T
 func Filter[T any](in Stream[T], name string, keep func(T) bool) Stream[T] {
 	n := in.t.reader(name, step, in.from, operator.TypeOf[T](), keep != nil)
 	out := n.computes(n.ports[0].typ)
+	n.filter = func(v operator.Ref) bool { return keep(*operator.As[T](v)) }
 	n.make = func(x site) *operator.Part {
 		to := x.push(out)
 		at, of := operator.ByAddress[T](to), operator.ByValue[T](to)

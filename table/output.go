@@ -80,7 +80,7 @@ const (
 // A step of one task before the sink, whose name ends in "-rows", keeps the table. So when a deploy has
 // changed a function, the mirror is told how the new table differs from its copy.
 func To[T any](in Table[T], name string, to Mirror[T]) {
-	s := step{Name: name + "-rows", Output: operator.TypeOf[Write[T]]()}
+	s := step{Name: name + "-rows", Output: operator.TypeOf[Write[T]](), Internal: true}
 	newKey := func() func([]byte, operator.Ref) ([]byte, error) {
 		keyOf := to.NewKey()
 		return func(dst []byte, row operator.Ref) ([]byte, error) { return keyOf(dst, *operator.As[T](row)) }

@@ -162,7 +162,7 @@ func TestConnectorsOnACluster(t *testing.T) {
 		must.Do(t, err)
 		defer answer.Body.Close()
 		page, err := io.ReadAll(answer.Body)
-		return err == nil && strings.Contains(string(page), "in is 1,800 behind the end of its input")
+		return err == nil && strings.Contains(string(page), "in is <b>1,800 of its own units</b> behind the end of its input")
 	})
 	u.do("rebalance", "relayed", "--parallel", "tag=3")
 

@@ -10,7 +10,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/cluster/client"
+	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/view"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/msgid"
 )
 
@@ -28,8 +32,8 @@ const pageLines = `(() => {
 type figure struct{ value, step float64 }
 
 var (
-	figurePattern = regexp.MustCompile(`(\d+(?:,\d{3})*(?:\.(\d+))?)(?: (ms|s|min|KiB|MiB|GiB)\b)?`)
-	figureUnits   = map[string]float64{"ms": 1e-3, "s": 1, "min": 60, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30}
+	figurePattern = regexp.MustCompile(`(\d+(?:,\d{3})*(?:\.(\d+))?)(?: (ms|s|min|k|KiB|MiB|GiB)\b)?`)
+	figureUnits   = map[string]float64{"ms": 1e-3, "s": 1, "min": 60, "k": 1e3, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30}
 )
 
 // figuresOf returns the numbers in a text.
@@ -157,6 +161,7 @@ func topologyLines(u user, tab string) (e expected) {
 		e.add(last.tasks(), last.ended)
 		e.graph(d, times) // the wide one
 		e.graph(d, times) // the narrow one
+		e.plot(u, "hits")
 		e.operators(d)
 	case "Recoveries":
 		e.graph(d, times)
@@ -186,6 +191,28 @@ func topologyLines(u user, tab string) (e expected) {
 		}
 	}
 	return e
+}
+
+// plot adds the peak and the times of the plot of an operator's rate, from the history that nimbus has.
+func (e *expected) plot(u user, operator string) {
+	c, err := client.Dial(client.Options{Connection: natscluster.Connection{Servers: u.args[1]}})
+	must.Do(u.t, err)
+	defer c.Close()
+	h, err := c.History(u.t.Context(), "visits")
+	must.Do(u.t, err)
+	if h == nil {
+		e.add("the first sample is not taken yet", 0)
+		return
+	}
+	series := h.Series[slices.IndexFunc(h.Series, func(s cluster.Series) bool { return s.Operator == operator })]
+	peak := float64(slices.Max(series.Rate))
+	if peak < 10 {
+		e.add(fmt.Sprintf("%.1f", peak))
+	} else {
+		e.add(math.RoundToEven(peak))
+	}
+	first, last := h.At[0], h.At[len(h.At)-1]
+	e.add(time.Unix(min(first, last-5*60), 0), time.Unix(last, 0))
 }
 
 func (e *expected) operators(d *view.Description) {
@@ -319,6 +346,7 @@ func operatorLines(u user) (e expected) {
 		e.add(t.Task, atRest, t.Activity, held, t.Consumed-t.ConsumedMarks, t.Emitted-t.EmittedMarks, t.StateKeys, t.RetainedBytes, t.Restarts, t.ProcessMissed, t.ProcessReplayed,
 			t.ProcessSnapshots, t.DeadTuples, t.DroppedTuples, t.LateTuples, t.UnmatchedTuples, t.Supervisor, t.Slot)
 	}
+	e.plot(u, "count")
 	for _, edge := range d.Topology.Edges {
 		e.add(edge.From, edge.To, edge.Stream, edge.Way(), atRest)
 	}

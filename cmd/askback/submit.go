@@ -31,7 +31,7 @@ program is an executable whose main calls cli.Main ("askback new" writes one). I
 it must run on this machine too. Arguments after -- are given to it, here and on every worker.
 
 With --from, it begins with the state and the positions of a savepoint ("askback savepoint"). The file is checked, and the plan of
-changes is printed, before anything is uploaded. State that no step takes is refused, unless --drop-state or --rename-state names it.
+changes is printed, before anything is uploaded. State that no step takes stays dormant, unless --drop-state or --rename-state names it.
 
 With --resume, the topology of that name goes on from its log with this program, in the workers that it has. It is
 drained first, so any function may change; if it cannot be within 30 s, it goes on as it was and the submission is refused.

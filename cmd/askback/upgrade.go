@@ -49,7 +49,7 @@ func upgradeCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "upgrade NAME PROGRAM", Short: "Move a running topology and its state to another program", GroupID: groupTopologies,
 		Long: `Upgrade compares PROGRAM with the state of the running topology, step by step and by name, and prints the plan of changes.
-Steps may be added, removed and changed. State that no step takes is refused, unless --drop-state or --rename-state names it.
+Steps may be added, removed and changed. The state of a removed step stays dormant, unless --drop-state or --rename-state names it.
 
 Then new workers load the state while the old ones work, so the cluster needs memory for both. After a short pause the new ones
 take over. If they fail before any of their output is committed, the old program goes on by itself. "askback rollback" returns to it later.
@@ -164,7 +164,7 @@ func rollbackCommand() *cobra.Command {
 		use: "rollback NAME", short: "Return to the program before the last upgrade, with the present state",
 		long: `Rollback is an upgrade to the program that the topology had before its last one, with that program's arguments and secrets.
 The state is that of now: nothing is computed again, and no output is taken back. State that the earlier program has no step for
-is refused, unless --drop-state names it. There is one step back: after it, "askback upgrade" names a program.
+stays dormant, unless --drop-state names it. There is one step back: after it, "askback upgrade" names a program.
 
 A rollback that is refused changes nothing. To see the plan of changes first, give the earlier program to "askback upgrade --dry-run",
 with the renames of the last upgrade reversed.`,

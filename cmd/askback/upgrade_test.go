@@ -53,11 +53,14 @@ func (p *tally) on(_ *stream.Context, record string, out func(string)) error {
 	return nil
 }
 
-// tallied is relayed with keyed state, in a step that version "new" calls otherwise.
+// tallied is relayed with keyed state, in a step that version "new" calls otherwise. Version "more" adds a count.
 func tallied(dir, version string) topology.Topology {
 	st, step := stream.New("tallied"), map[bool]string{false: "count", true: "tally"}[version == "new"]
 	in := stream.From(st, "in", connect.NewSource(func(bolt.Task) (connect.Input[string, connect.Offset], error) { return &offers{dir: dir}, nil }))
 	counted := stream.Process(step, func() *tally { return &tally{version: version} }, stream.OnKeyed(stream.KeyBy(in, tallyKey), (*tally).on)).Parallel(2)
+	if version == "more" {
+		stream.KeyBy(in, func(record string) string { return record[:1] }).Count("seen").Parallel(2)
+	}
 	stream.To(counted.Global(), "out", committedIn(dir))
 	return st
 }
@@ -128,6 +131,20 @@ func TestStateMoves(t *testing.T) {
 	offer("old")
 	committed()
 	says(u, 0, []string{"rescale", "upgrade", "rollback", "FAILED", early}, "describe", "tallied")
+
+	// The workers remember the rename, and carry dormant state through other moves.
+	says(with("more"), 0, []string{"added"}, "upgrade", "tallied", program)
+	offer("more")
+	committed()
+	says(u, 0, []string{"dormant seen"}, "rollback", "tallied")
+	says(with("new"), 0, []string{"from count", "dormant"}, "upgrade", "tallied", program)
+	offer("new")
+	committed()
+	says(u, 0, []string{"seen", "dormant"}, "state", "tallied")
+	says(u, 0, []string{"from tally"}, "rollback", "tallied")
+	says(with("more"), 0, []string{"lack the input"}, "upgrade", "tallied", program)
+	says(u, 0, []string{`"value":30`}, "state", "tallied", "seen", "a", "--json")
+	says(with("old"), 0, []string{"dropped"}, "upgrade", "tallied", program, "--drop-state", "seen")
 
 	backups := filepath.Join(files, "backups")
 	lines, interrupt := begin(t, `"removed"`, append([]string{"savepoint", "tallied", backups, "--every", "1ms", "--keep", "1", "--json", "--timeout", "30s"}, u.args...)...)

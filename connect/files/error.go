@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/connector/scan"
 	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/spout"
@@ -22,7 +23,7 @@ var (
 	// ErrChanged is returned by Seek and by Next when a file that is still to be read is gone, has become shorter, or has
 	// other content than when it was listed. Such input cannot be replayed. Read fails with it likewise, and
 	// Follow when a file with unread records is gone.
-	ErrChanged = errors.New("input files have changed")
+	ErrChanged = failure.New(failure.InputGone, "input files have changed")
 	// ErrContent is returned by Next for an archive of a format that is not supported, and for compressed or encoded text
 	// that is damaged or cut short.
 	ErrContent = errors.New("file cannot be read as text")

@@ -1,7 +1,6 @@
 package files
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -305,7 +304,7 @@ func (o *output) Recover(data []byte) error {
 		return bolt.Permanent(fmt.Errorf("restore sink %s: its open part is meant for folders, and it now has files.Single: go on with the earlier program, or start the topology afresh", o.path))
 	}
 	if len(state.Segments) > 0 && len(o.header) > 0 && !o.stale(state.Segments) {
-		if err := o.checkHeader(state.Segments[0]); err != nil {
+		if err := o.checkHeader(o.state.Segments); err != nil {
 			return err
 		}
 	}
@@ -318,8 +317,9 @@ func (o *output) Recover(data []byte) error {
 	return nil
 }
 
-// checkHeader refuses to add to a part that an earlier program began with other columns.
-func (o *output) checkHeader(first stagedFile) error {
+// checkHeader keeps lines out of a part that an earlier program began with other columns.
+func (o *output) checkHeader(segments []stagedFile) error {
+	first := segments[0]
 	f, err := os.Open(filepath.Join(o.dir, first.Name))
 	if err != nil {
 		return outage(fmt.Errorf("restore sink: %w", err))
@@ -329,10 +329,7 @@ func (o *output) checkHeader(first stagedFile) error {
 	if _, err := io.ReadFull(f, begins); err != nil {
 		return outage(fmt.Errorf("restore sink: %w", err))
 	}
-	if bytes.Equal(begins, o.header) {
-		return nil
-	}
-	return o.otherHeader(begins)
+	return o.meetHeader(segments, begins)
 }
 
 func (o *output) howToEndPart() string {
@@ -344,9 +341,19 @@ func (o *output) howToEndPart() string {
 	return "run the earlier program without files.Roll until the part has appeared"
 }
 
+// otherHeader is the error of a single file whose header changes. It quotes headers only if they are text.
 func (o *output) otherHeader(begins []byte) error {
-	return bolt.Permanent(fmt.Errorf("restore sink %s: its open part begins with %.200q, and the header is now %.200q: %s, or start the topology afresh",
-		o.path, begins, o.header, o.howToEndPart()))
+	what := "has another header than the format now writes, as after a change of the schema"
+	if isText(begins) && isText(o.header) {
+		what = fmt.Sprintf("begins with %.200q, and the header is now %.200q", begins, o.header)
+	}
+	return bolt.Permanent(fmt.Errorf("restore sink %s: its open part %s: %s, or start the topology afresh",
+		o.path, what, o.howToEndPart()))
+}
+
+// isText reports whether a header has no control characters but tabs and line ends.
+func isText(header []byte) bool {
+	return !slices.ContainsFunc(header, func(b byte) bool { return b < ' ' && b != '\t' && b != '\r' && b != '\n' })
 }
 
 // Close closes the file that is open. It commits nothing.

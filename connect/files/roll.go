@@ -1,6 +1,7 @@
 package files
 
 import (
+	"bytes"
 	"fmt"
 	"reflect"
 	"runtime"
@@ -15,6 +16,7 @@ import (
 //
 // With RollEvery a drain does. The job may stay stopped for any time. And a part that a savepoint left
 // open would end while the job stands still, so that the output would be ahead of the savepoint.
+// The drain of a restore point does not: the job goes on at once, and the point counts on the staged file.
 func (o *output) rolls(segments []stagedFile) bool {
 	size := -o.state.Framing
 	for _, seg := range segments {
@@ -26,7 +28,7 @@ func (o *output) rolls(segments []stagedFile) bool {
 	case o.every == 0:
 		return size >= o.roll
 	}
-	return o.roll > 0 && size >= o.roll || o.timeLeft() <= 0 || o.Draining()
+	return o.roll > 0 && size >= o.roll || o.timeLeft() <= 0 || o.Settling()
 }
 
 // timeLeft returns how long the open part may stay so. One that was begun without RollEvery is overdue.
@@ -54,6 +56,21 @@ func (o *output) stale(segments []stagedFile) bool {
 
 // foreign reports whether a segment is known to be of another format.
 func (o *output) foreign(seg stagedFile) bool { return seg.Spelling != 0 && seg.Spelling != o.spelling }
+
+// meetHeader makes the segments of an open part foreign if that begins with another header than new parts
+// do. A single file cannot end early, so it is refused then.
+func (o *output) meetHeader(segments []stagedFile, header []byte) error {
+	if bytes.Equal(header, o.header) {
+		return nil
+	}
+	if o.single {
+		return o.otherHeader(header)
+	}
+	for i := range segments {
+		segments[i].Spelling = max(1, ^o.spelling)
+	}
+	return nil
+}
 
 // outdated reports whether an open part is stale, or may be. Ending it does no harm.
 func (o *output) outdated(segments []stagedFile) bool {

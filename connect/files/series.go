@@ -113,8 +113,10 @@ func (o *output) Load(all []sink.Saved) error {
 		if err := o.checkPacker(b.Segments); err != nil {
 			return err
 		}
-		if !o.stale(b.Segments) && string(b.Header) != string(o.header) {
-			return o.otherHeader(b.Header)
+		if !o.stale(b.Segments) {
+			if err := o.meetHeader(b.Segments, b.Header); err != nil {
+				return err
+			}
 		}
 		if stale = stale || b.Stale; len(o.state.Segments) > 0 {
 			if stale {

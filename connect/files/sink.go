@@ -43,7 +43,8 @@ func Single() Option { return func(o *options) { o.single = true } }
 func Roll(n int64) Option { return func(o *options) { o.roll = n } }
 
 // RollEvery ends a part at the first snapshot after its first line has waited for d, also if no further value comes. The
-// time counts across restarts. A drain or a savepoint ends the part at once. With Roll, the limit that is reached first counts.
+// time counts across restarts. A drain or a savepoint ends the part at once, but a restore point does not. With Roll,
+// the limit that is reached first counts.
 func RollEvery(d time.Duration) Option { return func(o *options) { o.every = d } }
 
 // FormatExtension ends the name of each file with the extension of its format, as in path.00000001.csv. For Sink and Bolt

@@ -10,6 +10,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/format"
+	"github.com/askback/askback/format/avro"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/stream"
@@ -68,23 +69,48 @@ func TestWriteRefusesFormats(t *testing.T) {
 	refused(t, Write[string](unframed{format.Text()}, "x"), "where its records end")
 }
 
-// New columns do not go below the old header, and the remedy of the error works.
+// New columns do not go below the old header: they end the open part.
 func TestOpenPartKeepsItsHeader(t *testing.T) {
+	type swapped struct{ N, Word int }
 	dir := t.TempDir()
 	path := filepath.Join(dir, "out")
 	old := startWriter(t, Write(format.CSV[wordRow](), path, Roll(1000)), 1)
 	must.Do(t, old.Write(t.Context(), wordRow{"a", 1}))
 	snapshot := must.Get(old.Snapshot())
 
-	changed := Write(format.CSV[struct{ N, Word int }](), path, Roll(1000))
-	if err := startWriter(t, changed, 2).Restore(snapshot); !bolt.IsPermanent(err) || !strings.Contains(err.Error(), "without files.Roll") {
-		t.Fatal(err)
+	changed := startWriter(t, Write(format.CSV[swapped](), path), 2)
+	must.Do(t, errors.Join(changed.Restore(snapshot), changed.Commit()))
+	publishAll(t, changed, swapped{2, 3})
+	for name, want := range map[string]string{".00000001": "Word,N\na,1\n", ".00000002": "N,Word\n2,3\n"} {
+		got := must.Get(os.ReadFile(path + name))
+		if string(got) != want {
+			t.Errorf("part %s has %q, want %q", name, got, want)
+		}
 	}
-	old = startWriter(t, Write(format.CSV[wordRow](), path), 3)
-	must.Do(t, errors.Join(old.Restore(snapshot), old.Commit()))
-	snapshot = must.Get(old.Snapshot())
-	must.Do(t, errors.Join(old.Commit(), startWriter(t, changed, 4).Restore(snapshot)))
-	if got := must.Get(os.ReadFile(path + ".00000001")); string(got) != "Word,N\na,1\n" {
-		t.Errorf("%q", got)
+}
+
+// A single file cannot end early. The refusal quotes a header of text, and no binary one.
+func TestSingleFileRefusesAnotherHeader(t *testing.T) {
+	type wider struct {
+		Word    string
+		N, More int
+	}
+	refusal := func(before format.Format[wordRow], after format.Format[wider]) string {
+		path := filepath.Join(t.TempDir(), "out")
+		old := startWriter(t, Write(before, path, Single()), 1)
+		must.Do(t, old.Write(t.Context(), wordRow{"a", 1}))
+		err := startWriter(t, Write(after, path, Single()), 2).Restore(must.Get(old.Snapshot()))
+		if !bolt.IsPermanent(err) {
+			t.Fatalf("want a refusal, got %v", err)
+		}
+		return err.Error()
+	}
+	text := refusal(format.CSV[wordRow](), format.CSV[wider]())
+	if !strings.Contains(text, "Word,N,More") {
+		t.Errorf("CSV: %s", text)
+	}
+	text = refusal(avro.Container[wordRow](""), avro.Container[wider](""))
+	if !strings.Contains(text, "another header") || strings.Contains(text, `\x`) {
+		t.Errorf("Avro: %s", text)
 	}
 }

@@ -60,18 +60,27 @@ type consumer struct {
 	unexplained uint64 // the first sequence number that waits for explain; 0: none
 	awaited     uint64 // a message that the leader has and that was not delivered
 	awaitedAt   time.Time
+
+	onDisk  bool      // see mayHideDamage
+	backlog bool      // it has no filters only because it began with a backlog; see damage.go
+	current time.Time // it has seen all that the stream had then
+	goal    uint64    // the stream's last sequence number at goalAt
+	goalAt  time.Time
 }
 
 // placements is how often a reader tries to get a consumer with filters on the leader. The cluster draws its server by lot.
 const placements = 10
 
-// consume makes a consumer that begins at next.
-func (r *reader) consume(ctx context.Context, info *jetstream.StreamInfo) (*consumer, error) {
+// consume makes a consumer that begins at next. If the one before has caught up, what follows is no backlog.
+func (r *reader) consume(ctx context.Context, info *jetstream.StreamInfo, caughtUp bool) (*consumer, error) {
 	mirror := info.Config.Mirror
 	c := &consumer{
 		reader: r, seen: r.next - 1, holes: r.passed, made: time.Now(),
 		sparse: mirror != nil && (mirror.FilterSubject != "" || len(mirror.SubjectTransforms) > 0),
 	}
+	c.onDisk = r.mayHideDamage(info)
+	c.backlog = c.onDisk && !caughtUp && r.next <= info.State.LastSeq && r.filterable(info)
+	c.current, c.goal, c.goalAt = r.looked, info.State.LastSeq, r.looked
 	if first := info.State.FirstSeq; first > r.next {
 		if err := c.lacks(ctx, first-1); err != nil {
 			return nil, err
@@ -84,7 +93,7 @@ func (r *reader) consume(ctx context.Context, info *jetstream.StreamInfo) (*cons
 	config.DeliverPolicy, config.OptStartSeq = jetstream.DeliverByStartSequencePolicy, c.seen+1
 	for try := 0; c.name == ""; try++ {
 		config.FilterSubjects = nil
-		if try < placements && r.filterable(info) {
+		if try < placements && !c.backlog && r.filterable(info) {
 			config.FilterSubjects = r.subjects
 		}
 		made, err := r.leader.makeConsumer(ctx, config)

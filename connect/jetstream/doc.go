@@ -40,14 +40,18 @@
 // Each task has an ephemeral consumer without acknowledgements, on any replica, which keeps to
 // max_request_batch and the stream's consumer_limits. It accounts for every sequence number that
 // is not delivered: one whose message is gone is a MissingError. Messages that were gone before the
-// source began are no loss, and on a stream whose limits are removing messages it begins with the
-// oldest that it can get. It asks only the stream's leader, since a mirror may answer a direct get.
+// source began are no loss, but a task warns if the server reports that its disk has lost some. On a
+// stream whose limits are removing messages it begins with the oldest that it can get. It asks only
+// the stream's leader, since a mirror may answer a direct get.
 //
 // The source knows its stream by the time of the newest message that it has seen. So the stream may
 // be edited, moved, or restored from a backup that has this message. Any other is ErrChanged.
 //
 // The server applies Subjects only while the source can prove that what it leaves out is not lost.
 // Otherwise the server sends all subjects, and the task selects. That is so
+//   - while a task reads a backlog from the server's disk: when it begins, after the server was
+//     away or silent for 1.5 s, and when it is a minute behind. A server passes over a damaged
+//     message, still counts it, and tells nobody;
 //   - with Purge, and for a stream that has holes, allow_msg_ttl, allow_rollup_hdrs or a max_age
 //     below two minutes;
 //   - for one that discards old messages below a million or 1 GiB, or above that and has none older

@@ -7,6 +7,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/connector/source/reading"
 )
 
@@ -15,7 +16,7 @@ var (
 	// have to be read again, a sink's replay would be stored twice, or its subject is not one of the stream's.
 	ErrUnfit = errors.New("jetstream: stream is unfit")
 	// ErrChanged occurs in Next when the stream is not the one that the position was made for, or has gone back.
-	ErrChanged = errors.New("jetstream: stream has changed")
+	ErrChanged = failure.New(failure.InputGone, "jetstream: stream has changed")
 )
 
 // A MissingError occurs in Next when the stream no longer holds messages that were not read yet, or must be read
@@ -29,10 +30,15 @@ type MissingError struct {
 
 // Error names the stream, the messages and the remedy.
 func (e *MissingError) Error() string {
-	return fmt.Sprintf("jetstream: stream %s no longer holds all of messages %d to %d, which must be read: they have expired, or were purged or deleted; "+
+	return fmt.Sprintf("jetstream: stream %s no longer holds all of messages %d to %d, which must be read: they have expired, or were purged, deleted or damaged; "+
 		"to do without them "+reading.Restore+", or give the source AllowGaps if they were never read; "+
 		"to keep messages longer raise its limits (max_age, max_bytes, max_msgs)", e.Stream, e.From, e.To)
 }
+
+// Unwrap returns the cause, by which the runtime chooses its advice.
+func (e *MissingError) Unwrap() error { return errMissing }
+
+var errMissing = failure.New(failure.InputGone, "jetstream: messages are missing")
 
 // A RejectedError names the message that the stream does not take.
 type RejectedError struct {

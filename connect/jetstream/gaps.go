@@ -13,6 +13,7 @@ import (
 // Without filters each of them is a message that is gone. With filters it may also be a message of another subject, and
 // the server does not say which. That is proved afterwards: the store from which the consumer reads still has every
 // message from that number on. Where this proof cannot succeed, the reader is sent all subjects and selects by itself.
+// It also is while it has a backlog: see damage.go.
 
 // ample is how long a stream must keep messages for the proof. It comes seconds after them.
 const ample = time.Minute
@@ -59,6 +60,9 @@ func overlapping(filters []string) bool {
 func (c *consumer) jump(ctx context.Context, to uint64) error {
 	if len(c.filters) == 0 {
 		return c.lacks(ctx, to)
+	}
+	if c.onDisk && time.Since(c.current) >= ample {
+		return errOther // it has fallen behind, and the next one begins with a backlog
 	}
 	c.suspect(c.seen + 1)
 	c.seen = to
@@ -135,7 +139,7 @@ func (c *consumer) lost(ctx context.Context, from, to uint64, earlier bool) erro
 	if earlier {
 		from = c.span.start
 	}
-	return &MissingError{Stream: c.stream, From: from, To: to}
+	return c.missing(ctx, from, to)
 }
 
 // explain proves that the sequence numbers that were left to it stand for messages of other subjects. Of a mirror with a filter it
@@ -197,6 +201,7 @@ func (c *consumer) idle(ctx context.Context) error {
 		return errBehind
 	}
 	if len(c.filters) == 0 && c.seen < c.next && time.Since(c.made) >= ample && c.filterable(info) {
+		c.caughtUp = due.seq == 0
 		return errOther
 	}
 	return nil

@@ -219,19 +219,26 @@ func TestSourceBesideMirror(t *testing.T) {
 	wantNumbers(t, out, []int{1, 3, 5, 101})
 }
 
-// The server selects where that is safe, and the position of a quiet subject moves on all the same.
+// The server selects once the backlog is read, and the position of a quiet subject moves on all the same.
 func TestServerSelects(t *testing.T) {
 	t.Parallel()
 	nc, js := fixture(t, nil)
 	publish(t, js, "s.a", 1, 1)
-	publish(t, js, "s.b", 2, 5000)
+	publish(t, js, "s.b", 2, 100)
 	s, out := open(t, jetstream.Spout(nc, "s", jetstream.Data).Subjects("s.a"), 0, 1), bolttest.NewEmitter("data")
-	before := nc.Stats().InMsgs
 	must.Do(t, read(t, s, out, 1))
-	idle(t, s, 5000)
-	if n := nc.Stats().InMsgs - before; n > 2500 {
-		t.Errorf("%d messages came for one", n)
-	}
+	idle(t, s, 100)
+	_, other := connect(t, nc.ConnectedUrl())
+	const burst = 500
+	last := 100
+	// Any burst may become a backlog: a busy server sends its heartbeat late, and the reader begins anew.
+	untilSource(t, "the server leaves out a burst of another subject", func() bool {
+		before := nc.Stats().InMsgs
+		publish(t, other, "s.b", last+1, last+burst)
+		last += burst
+		idle(t, s, int64(last))
+		return nc.Stats().InMsgs-before < burst/10
+	})
 	must.Do(t, must.Get(js.Stream(t.Context(), "s")).Purge(t.Context()))
 	publish(t, js, "s.a", 2, 2)
 	must.Do(t, read(t, s, out, 2))

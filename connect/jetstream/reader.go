@@ -58,6 +58,10 @@ type reader struct {
 	bytes   int    // the most that one pull asks for
 	batches chan batch
 	wake    func() // tells the task of a batch
+	warn    func(what string, cause error)
+	checked bool // the server was asked what it has lost
+	// caughtUp means that the last consumer has ended only to make way for one with filters.
+	caughtUp bool
 	// unbound means that nothing has been handed over of a stream that rolls, so the reading may yet begin later; see overtaken.
 	unbound bool
 
@@ -72,13 +76,13 @@ type reader struct {
 	purged uint64        // those before it have been removed
 }
 
-func startReader(in *input, sp span, next, passed uint64, wake func()) *reader {
+func startReader(in *input, sp span, next, passed uint64, wake func(), warn func(string, error)) *reader {
 	if wake == nil {
 		wake = func() {}
 	}
 	r := &reader{
 		input: in, span: sp, next: next, passed: passed, bytes: pullBytes, unbound: sp.rolls && next == sp.start,
-		batches: make(chan batch, 1), wake: wake, answered: time.Now(),
+		batches: make(chan batch, 1), wake: wake, warn: warn, answered: time.Now(),
 		leader: newStreamLeader(in.nc, in.domain, in.stream),
 	}
 	r.close = routine.Start(context.Background(), r.run)
@@ -165,11 +169,14 @@ func final(err error) bool {
 
 // read makes a consumer and pulls from it until something is odd.
 func (r *reader) read(ctx context.Context) error {
+	caughtUp := r.caughtUp
+	r.caughtUp = false
 	info, err := r.examine(ctx)
 	if err != nil {
 		return err
 	}
-	c, err := r.consume(ctx, info)
+	r.warnOfLoss(ctx, info)
+	c, err := r.consume(ctx, info, caughtUp)
 	if err != nil {
 		return err
 	}
@@ -181,6 +188,9 @@ func (r *reader) read(ctx context.Context) error {
 		}
 		if time.Since(r.looked) >= lookEvery {
 			r.look(ctx)
+		}
+		if err := c.keepUp(ctx); err != nil {
+			return err
 		}
 	}
 	if err := c.flush(ctx); err != nil {

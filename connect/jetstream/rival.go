@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/tuple"
@@ -154,7 +155,7 @@ func (s *publisher) comeFirst(ctx context.Context, m *outgoing) error {
 		return s.failure(ctx, m, err)
 	}
 	if i := slices.IndexFunc(found, func(m sighting) bool { return s.rivals(s.origin, m) }); i >= 0 {
-		return bolt.Permanent(fmt.Errorf("sink %q: %w: stream %s has message %d of another run of job %q, and the savepoint has left it at %d. "+
+		return bolt.Permanent(failure.OutputDiffers.Errorf("sink %q: %w: stream %s has message %d of another run of job %q, and the savepoint has left it at %d. "+
 			"Go on with that run, or stop it and start from a savepoint with --write-again %[1]s",
 			s.task.Alias.Operator, bolt.ErrOutputExists, s.Stream, found[i].seq, s.Task().Job, s.cut.Seq))
 	}

@@ -147,7 +147,7 @@ func (t *task) load() error {
 		return errors.New("jetstream: Next before Open")
 	}
 	if t.reader == nil && !t.ended() {
-		t.reader = startReader(t.input, t.span, t.next, t.passed, t.wake)
+		t.reader = startReader(t.input, t.span, t.next, t.passed, t.wake, t.host.Warn)
 	}
 	if t.batch.upTo >= t.next {
 		t.next, t.passed, t.batch.upTo = t.batch.upTo+1, t.batch.passed, 0

@@ -15,6 +15,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect"
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/connector/localrun"
 	"github.com/askback/askback/internal/connector/source"
@@ -36,6 +37,14 @@ type position struct {
 	Source string `json:"source,omitempty"`
 	// Removed is the last message that was gone when the source began.
 	Removed uint64 `json:"removed,omitempty"`
+	// Lost is the last message whose loss the user knows of; see lostKind.
+	Lost uint64 `json:"lost,omitempty"`
+}
+
+// behind returns the position after a message.
+func (p position) behind(m *request) position {
+	p.Seq, p.Time, p.Values = m.Seq, m.Time.UnixNano(), 0
+	return p
 }
 
 // At counts whole requests.
@@ -112,6 +121,12 @@ func (in *input) List(ctx context.Context, known connect.Known[position]) (l con
 	}
 	start := position{Seq: max(info.State.FirstSeq, 1) - 1}
 	start.Removed = start.Seq
+	if _, begun := known.Positions[partition]; !begun {
+		start.Lost, err = r.lastLost(ctx)
+		if err != nil {
+			return l, in.judge(r, err)
+		}
+	}
 	l.Partitions = []connect.Partition[position]{{Name: partition, Start: start, End: int64(info.State.LastSeq)}}
 	return l, nil
 }
@@ -156,20 +171,18 @@ func (in *input) judge(r *receiver, err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, errChanged), gone && time.Since(in.missing) >= doubtFor:
-		return bolt.Permanent(fmt.Errorf("journal %s: %w; restore the stream, or "+reading.Restore, r.opt.Stream, err))
+	case errors.Is(err, errChanged), errors.Is(err, errLost), gone && time.Since(in.missing) >= doubtFor:
+		return bolt.Permanent(failure.InputGone.Errorf("journal %s: %w; restore the stream, or "+reading.Restore, r.opt.Stream, err))
 	}
 	return r.away(err)
 }
-
-var errYoung = errors.New("some requests are within their window")
 
 // Release removes the requests before a position, but none within the stream's duplicate window: a
 // server that restarts knows only the keys of the messages that it still has.
 func (in *input) Release(ctx context.Context, positions map[string]position) error {
 	r, at := in.attached(), positions[partition]
 	if r == nil || time.Now().Before(in.nextPurge) {
-		return errYoung
+		return source.ErrNotYet
 	}
 	if at.Time == 0 || r.run != nil && r.run.Replay {
 		return nil
@@ -178,7 +191,7 @@ func (in *input) Release(ctx context.Context, positions map[string]position) err
 	if err != nil || info.State.FirstSeq >= at.Seq {
 		return err
 	}
-	if m, err := r.get(ctx, at.Seq); err != nil || m.Time.UnixNano() != at.Time {
+	if m, err := r.get(ctx, at.Seq); err != nil || !m.proves(at) {
 		return cmp.Or(err, errChanged)
 	}
 	window := info.Config.Duplicates
@@ -193,7 +206,7 @@ func (in *input) Release(ctx context.Context, positions map[string]position) err
 		r.purged()
 	}
 	if err == nil && young < at.Seq {
-		return errYoung
+		return source.ErrNotYet
 	}
 	return err
 }
@@ -233,8 +246,12 @@ func (r *reader) Read(ctx context.Context, into *connect.Batch[source.InPlace, p
 	records, size := into.Room()
 	for len(r.fetched) > 0 && records > 0 && size > 0 {
 		m := &r.fetched[0]
-		if m.passed(r.at) {
-			r.at = position{Seq: m.Seq, Time: m.Time.UnixNano(), Source: r.at.Source, Removed: r.at.Removed}
+		incomplete, err := r.from.hasLostPart(ctx, m, r.at)
+		if err != nil {
+			return r.judge(r.from, err)
+		}
+		if incomplete || m.passed(r.at) {
+			r.at = r.at.behind(m)
 			into.Skip(r.at)
 			r.fetched[0], r.fetched = request{}, r.fetched[1:]
 			continue
@@ -243,7 +260,7 @@ func (r *reader) Read(ctx context.Context, into *connect.Batch[source.InPlace, p
 			return r.judge(r.from, err)
 		}
 		line, rest, more := bytes.Cut(m.Data, []byte{'\n'})
-		number, next := r.at.Values+1, position{Seq: m.Seq, Time: m.Time.UnixNano(), Source: r.at.Source, Removed: r.at.Removed}
+		number, next := r.at.Values+1, r.at.behind(m)
 		if more {
 			next.Values = number
 		}
@@ -285,7 +302,9 @@ func (r *reader) fetch(ctx context.Context) error {
 	}
 	switch m := &fetched[0]; {
 	case r.at.Time == 0:
-	case m.Time.UnixNano() != r.at.Time:
+	case m.kind() == lostKind && r.at.Values > 0:
+		return lostError(m.Seq)
+	case !m.proves(r.at):
 		return fmt.Errorf("%w: request %d is not the one that was read", errChanged, first)
 	case r.at.Values == 0:
 		fetched = fetched[1:]

@@ -104,11 +104,11 @@ func (m *request) parts() (list []uint64, err error) {
 	return list, nil
 }
 
-// passed reports whether a reader passes over the message: a part, or what is left of a request that
-// an earlier topology has read and removed.
+// passed reports whether a reader passes over the message: a part, a loss that is known, or what is left
+// of a request that an earlier topology has read and removed.
 func (m *request) passed(at position) bool {
 	if kind := m.kind(); kind != listKind {
-		return kind == partKind
+		return kind == partKind || kind == lostKind && m.Seq <= at.Lost
 	}
 	list, err := m.parts()
 	return err == nil && list[0] <= at.Removed
@@ -116,6 +116,9 @@ func (m *request) passed(at position) bool {
 
 // join replaces a list by the bytes of its parts. It leaves any other request as it is.
 func (r *receiver) join(ctx context.Context, m *request) error {
+	if m.kind() == lostKind {
+		return lostError(m.Seq)
+	}
 	if m.kind() != listKind {
 		return nil
 	}
@@ -128,6 +131,9 @@ func (r *receiver) join(ctx context.Context, m *request) error {
 		got, err := r.requests(ctx, seq, seq)
 		if err != nil {
 			return err
+		}
+		if got[0].kind() == lostKind {
+			return lostError(seq)
 		}
 		if parts[i] = got[0].Data; got[0].kind() != partKind {
 			return fmt.Errorf("%w: message %d is no part of request %d", errChanged, seq, m.Seq)

@@ -20,6 +20,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/base/sizes"
+	"github.com/askback/askback/internal/base/stack"
 	"github.com/askback/askback/internal/connector/localrun"
 	"github.com/askback/askback/internal/status/refusals"
 	"github.com/askback/askback/internal/stored"
@@ -215,7 +216,7 @@ func (r *receiver) Close() {
 func (r *receiver) post(w http.ResponseWriter, req *http.Request) {
 	defer func() {
 		if v := recover(); v != nil { // the HTTP server would drop the connection without a word
-			r.notice(slog.LevelError, "a function of the webhook has panicked: %v\n%s", v, debug.Stack())
+			r.notice(slog.LevelError, "a function of the webhook has panicked: %v\n%s", v, stack.UserFirst(debug.Stack()))
 			r.refuse(w, req, &requestError{http.StatusInternalServerError, "the receiver has failed"})
 		}
 	}()

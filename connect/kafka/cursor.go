@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/connector/source/reading"
 )
@@ -307,7 +308,7 @@ func (c *cursor) lostGoingOn(to position, what, how string) error {
 		return nil
 	}
 	if !c.acceptLoss {
-		return bolt.Permanent(fmt.Errorf("kafka: %s; to go on %s, declare AcceptLoss; if a replay needs the records, %s%s", what, how, reading.Restore, c.orElse))
+		return bolt.Permanent(failure.InputGone.Errorf("kafka: %s; to go on %s, declare AcceptLoss; if a replay needs the records, %s%s", what, how, reading.Restore, c.orElse))
 	}
 	slog.Warn("kafka: "+what+"; AcceptLoss goes on", "partition", c.id.String(), "offset", to.Offset)
 	c.at = to

@@ -162,7 +162,9 @@ const sendLarge = "leave them out of the row, or give the table REPLICA IDENTITY
 
 type tableSource[E any] struct {
 	*connect.Source[E]
-	bounded bool
+	bounded  bool
+	topic    string
+	isRecord func(E) bool
 }
 
 // Endless reports whether the source never ends; see stream.Source.
@@ -171,7 +173,8 @@ func (s tableSource[E]) Endless() bool { return !s.bounded }
 // tableOf returns the table of the events that s.with makes, which must be of type event[R].
 func tableOf[R any](t *stream.Topology, name string, s *settings, topic string, options []TableOption) table.Table[R] {
 	l := newLoader(s, name+"-topic", topic, reflect.TypeFor[R](), options)
-	from := tableSource[event[R]]{(*connect.Source[event[R]])(unsafe.Pointer(l.source())), l.ends}
+	isRecord := func(e event[R]) bool { return e.Edit.Op != opEnd }
+	from := tableSource[event[R]]{(*connect.Source[event[R]])(unsafe.Pointer(l.source())), l.ends, topic, isRecord}
 	// No replay could repeat the reads: compaction changes the topic, and ends follow the clock.
 	events := stream.From(t, l.step, from).Parallel(1).LogAhead(true)
 	if l.drops {

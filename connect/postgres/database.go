@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/base/retry"
 )
 
@@ -199,10 +200,10 @@ func (d *database) foreign(position string, incarnation int64) error {
 	case moved == (d.owner != "") && strings.HasPrefix(position, d.owner):
 		return nil
 	case d.owner != "" && (!moved || incarnation < int64(d.task.Incarnation)) && !strings.HasPrefix(position, sealed):
-		return bolt.Permanent(fmt.Errorf("%w: %s is at %.200q, which another run of %s has written: was it put back to an older state, or has a job begun from a savepoint? "+
+		return bolt.Permanent(failure.OutputDiffers.Errorf("%w: %s is at %.200q, which another run of %s has written: was it put back to an older state, or has a job begun from a savepoint? "+
 			"Go on with that job, or start from a savepoint with --write-again", ErrFenced, d.positions, position, d.task.Topology))
 	}
-	return bolt.Permanent(fmt.Errorf("%w: %w: %s is at %.200q: a job that has begun from a savepoint of %s has taken the output over. "+
+	return bolt.Permanent(failure.OutputDiffers.Errorf("%w: %w: %s is at %.200q: a job that has begun from a savepoint of %s has taken the output over. "+
 		"Go on with that job, or start from a savepoint with --write-again; to begin afresh, delete the topology's positions, and its rows",
 		ErrFenced, bolt.ErrOutputExists, d.positions, position, d.task.Topology))
 }

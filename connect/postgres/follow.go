@@ -35,6 +35,7 @@ type Database struct {
 	config follow.Config
 	events stream.Stream[follow.Event]
 	log    *tables.Log[follow.Event] // nil until there is a Table
+	names  []string                  // of the tables, as they were declared
 }
 
 // Follow adds a source that copies tables of a database, and then reads their changes from its log.
@@ -44,7 +45,8 @@ type Database struct {
 // The slot keeps the server's log while the job is stopped. Drop it when you give the job up.
 func Follow(t *stream.Topology, name string, c FollowConfig) *Database {
 	db := &Database{config: follow.Config{Name: name, DSN: c.DSN, Publication: cmp.Or(c.Publication, "askback"), Slot: c.Slot, NoCopy: c.NoCopy, Plaintext: c.Plaintext}}
-	db.events = stream.From(t, name, connect.NewSource(db.config.Open)).Parallel(1).LogAhead(true)
+	source := followSource{connect.NewSource(db.config.Open), db}
+	db.events = stream.From(t, name, source).Parallel(1).LogAhead(true)
 	return db
 }
 
@@ -168,6 +170,7 @@ func (db *Database) add(name string, row reflect.Type, changes bool) (target int
 		db.config.Err = errors.Join(db.config.Err, fmt.Errorf("postgres: table %s: values of type %v cannot be rows: %w", name, row, err))
 	}
 	t.Unread = unmapped(row)
+	db.names = append(db.names, name)
 	db.config.Targets = append(db.config.Targets, t)
 	return len(db.config.Targets) - 1, step
 }

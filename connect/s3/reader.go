@@ -11,6 +11,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect"
 	"github.com/askback/askback/format"
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/connector/bucket"
 	"github.com/askback/askback/internal/connector/plaintext"
 	"github.com/askback/askback/internal/connector/scan"
@@ -236,7 +237,7 @@ func (r *reader) blame(err error) error {
 		return err
 	case bucket.Missing(r.broken) || bucket.Changed(r.broken):
 		_, etag := cutName(r.name)
-		return bolt.Permanent(fmt.Errorf("%s was removed or replaced, and the source still needs it: bring back the version with the ETag %s, or leave it out with Exclude; "+
+		return bolt.Permanent(failure.InputGone.Errorf("%s was removed or replaced, and the source still needs it: bring back the version with the ETag %s, or leave it out with Exclude; "+
 			"if a replay needs its records, also %s", r.Path, etag, reading.Restore))
 	case r.broken != nil:
 		return outage(r.broken)

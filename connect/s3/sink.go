@@ -83,7 +83,7 @@ func TakeOver() Option { return func(o *options) { o.runtime.TakeOver = true } }
 func Write[T any](c Config, f format.Format[T], prefix string, opts ...Option) stream.Sink[T] {
 	o := newOptions(c, prefix, opts)
 	return newWriter[T](func() stream.Writer[T] {
-		w := new(writer[T])
+		w := &writer[T]{address: prefix}
 		w.core = newCore(o, func() (r parts.Framer, err error) {
 			if f == nil {
 				return r, fmt.Errorf("sink %s: the format is nil", prefix)
@@ -174,6 +174,7 @@ type writerMethods interface {
 type writer[T any] struct {
 	writerMethods
 	core    *sink.Writer
+	address string
 	encoder format.Encoder[T]
 	folders []parts.Folder[T]
 	value   T // here, so that its address costs no allocation

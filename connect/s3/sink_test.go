@@ -404,11 +404,12 @@ func leftStaged(t *testing.T, p *place) {
 				stream.ForEach(stream.From(top, "in", files.Follow(format.Text(), f.file)), "other", func(context.Context, string) error { return nil })
 				return start(t, top, append(options, askback.WithSavepoint(slices.Max(all())))...)
 			}
-			without().says("--drop-state out; records may be staged")
-			r = without(f.options[0], askback.WithDropState("out"))
-			r.await("a word of the staged records", func() bool { return told.Load() > 0 })
-			r.stop()
-			told.Store(0)
+			for _, choices := range [][]askback.Option{nil, {askback.WithDropState("out")}} { // dormant, or dropped
+				r = without(append(choices, f.options[0])...)
+				r.await("a word of the staged records", func() bool { return told.Load() > 0 })
+				r.stop()
+				told.Store(0)
+			}
 			f.dir, f.options = t.TempDir(), append(f.options, askback.WithSavepoint(slices.Max(all())))
 		}
 		p.bucket = p.NewBucket(t)

@@ -12,3 +12,4 @@ scrape_configs:
       - targets:
           - 127.0.0.1:8080 # nimbus --http 127.0.0.1:8080
           - 127.0.0.1:8081 # supervisor --http 127.0.0.1:8081
+          # For a job that runs as one process, list the address of its --probes or --http instead.

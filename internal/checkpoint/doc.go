@@ -55,9 +55,13 @@
 // a flipped bit, an entry that the store has lost and a stray record of a paused incarnation are all noticed. A damaged
 // snapshot is passed over for the one before. A damaged or missing determinant record that no later snapshot covers cannot
 // be replaced: Open fails with ErrDamaged rather than restore a state that no task ever had. Only the loss of an alias's
-// newest entries, as after a power cut, leaves no trace: then the history is complete but earlier.
-// If a log has gone back and is damaged as well, a stray record beside an unreadable or missing entry can hide the
-// damage.
+// newest entries, as after a power cut, leaves no trace: then the history is complete but earlier. A Log that knows
+// of such a loss, and that no power cut explains it, fails in Last; see package natslog.
+//
+// In a log that has gone back, a delayed record of another past may arrive at the position that it expects. So a begin
+// record does not vouch for a missing or unreadable entry before it, and the determinant records of a broken past count
+// for no later writer. One case remains: a delayed record of an earlier incarnation passes for its next one, if it
+// lands behind the entries of its successor, and all of those are lost too.
 //
 // Caveats: History holds the chain in memory, once. A task that has called Rebegin cannot be restored until its next
 // full snapshot is committed, unless the log had lost nothing that a restore needs.

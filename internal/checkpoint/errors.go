@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/msgid"
 )
 
@@ -11,6 +12,9 @@ import (
 var (
 	// ErrConflict occurs when the alias's last entry is another than the one expected. The entry was not appended.
 	ErrConflict = errors.New("the last entry of the task log is another one")
+	// ErrOverlooked comes with ErrConflict if a log has several copies, and the one that compares does not find
+	// the expected entry. Another copy may have it. A Writer settles this itself.
+	ErrOverlooked = errors.New("the leading copy of the task log lacks its last entry")
 	// ErrUnknown occurs when the answer was lost: the entry is in the log, or not, or will be later. A Writer
 	// settles this itself and returns ErrUnknown only if its context ends first; the record may then still turn
 	// up in the log, and the Writer takes account of that at its next append.
@@ -29,10 +33,10 @@ var (
 	ErrFenced = errors.New("fenced by a newer incarnation")
 	// ErrWentBack occurs when the log is older than the last entry that this writer knows: it has lost its newest entries,
 	// or was restored from a copy. A live task calls Rebegin. See WentBackError.
-	ErrWentBack = errors.New("the task log went back")
+	ErrWentBack = failure.New(failure.Damaged, "the task log went back")
 	// ErrDamaged occurs when an entry that a restore needs cannot be read, and no other entry replaces it. See
 	// DamagedError.
-	ErrDamaged = errors.New("the task log is damaged")
+	ErrDamaged = failure.New(failure.Damaged, "the task log is damaged")
 	// ErrNeedsFull occurs when an incremental snapshot has no predecessor: there is none yet, or the writer has begun
 	// again.
 	ErrNeedsFull = errors.New("this snapshot must be full")
@@ -73,13 +77,16 @@ func (e *WentBackError) Unwrap() error { return ErrWentBack }
 // A DamagedError names the unreadable entry. It is an ErrDamaged.
 type DamagedError struct {
 	Alias msgid.Alias
-	Near  Pos    // the damage is here, or just before
+	Near  Pos    // the damage is here, or just before; 0: unknown
 	What  string // the missing part
 }
 
 func (e *DamagedError) Error() string {
-	return fmt.Sprintf("the task log of %s is damaged near position %d: %s; restore the log from a copy, or delete the topology's log and start it afresh", e.Alias, e.Near, e.What)
+	if e.Near == 0 {
+		return fmt.Sprintf("the task log of %s is damaged: %s", e.Alias, e.What)
+	}
+	return fmt.Sprintf("the task log of %s is damaged near position %d: %s", e.Alias, e.Near, e.What)
 }
 
-// Unwrap returns ErrDamaged.
+// Unwrap returns ErrDamaged. It names no remedy: the caller knows whether the job has a restore point.
 func (e *DamagedError) Unwrap() error { return ErrDamaged }

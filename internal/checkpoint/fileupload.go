@@ -183,12 +183,13 @@ func (u *FileUpload) append(ctx context.Context, entry []byte) error {
 		if !errors.Is(err, ErrConflict) {
 			return err
 		}
+		overlooked := errors.Is(err, ErrOverlooked) // no try would ever succeed
 		switch last, err := w.log.Last(ctx, u.alias); {
 		case err != nil:
 			return err
 		case bytes.Equal(last.Data, entry):
 			u.last = last.Pos
-		case last.Pos == u.last:
+		case last.Pos == u.last && !overlooked:
 			return fmt.Errorf("%w: an earlier try is still on its way", ErrUnknown)
 		default:
 			lost = true

@@ -29,7 +29,7 @@ func (f *Follower) Peek(ctx context.Context) (h *History, changed bool, err erro
 	w, s := f.reader, f.scan
 	last, err := w.lastEntry(ctx)
 	if err == nil && (s == nil || !s.endsWith(last)) {
-		s, err = f.load(ctx, w)
+		s, err = f.load(ctx, w, last.Pos)
 	}
 	if h, err = w.peeked(s, err); err != nil {
 		return nil, false, err
@@ -53,16 +53,16 @@ func (f *Follower) Open(ctx context.Context, opt Options) (*Writer, *History, er
 		if s := f.scan; s != nil && (s.damaged > 0 || !s.usable()) {
 			f.scan = nil
 		}
-		return f.load(ctx, w)
+		return f.load(ctx, w, End)
 	})
 }
 
-// load brings the scan to the end of the log, with the options of w.
-func (f *Follower) load(ctx context.Context, w *Writer) (s *scan, err error) {
+// load brings the scan to a position at least, with the options of w. To make sure of the End, a log asks all its copies.
+func (f *Follower) load(ctx context.Context, w *Writer, to Pos) (s *scan, err error) {
 	if s, err = f.scan, errMore; s != nil && s.last.id != (recordID{}) && s.refused == nil {
 		damaged, usable := s.damaged, s.usable()
 		s.opt = &w.opt
-		err = w.patiently(ctx, func() error { return w.readOn(ctx, s) })
+		err = w.patiently(ctx, func() error { return w.readOn(ctx, s, max(to, s.last.pos)) })
 		if s.damaged > damaged || usable && !s.usable() || !s.rooted() { // a purge may have overtaken the reading
 			err = errMore
 		}
@@ -79,10 +79,10 @@ func (f *Follower) load(ctx context.Context, w *Writer) (s *scan, err error) {
 	return s, nil
 }
 
-// readOn adds the entries behind the last one of s. It fails with errMore if that is gone.
-func (w *Writer) readOn(ctx context.Context, s *scan) error {
+// readOn adds the entries behind the last one of s, up to a position. It fails with errMore if that entry is gone.
+func (w *Writer) readOn(ctx context.Context, s *scan, to Pos) error {
 	based := false
-	err := w.log.Read(ctx, w.alias, s.last.pos, End, func(e Entry) error {
+	err := w.log.Read(ctx, w.alias, s.last.pos, to, func(e Entry) error {
 		if based {
 			s.add(e)
 		} else if based = s.endsWith(e); !based {

@@ -67,7 +67,7 @@ type scan struct {
 	count        uint64   // how many determinant records were appended before the next record
 	first        uint64   // the number of determinants[0]; the first of all is 1
 	determinants [][]byte // Invariant: without a hole, and first+len(determinants) == count+1
-	unsure       Pos      // an entry that cannot be read and may be a determinant record; 0: later entries decided
+	unsure       Pos      // an entry that is missing or unreadable, and may be a determinant record; 0: later entries decided
 	needed       recordID // the newest record that a restore needs
 	known        recordID // a record to look for; see holds
 	found        bool     // it was found, the past was not lost since, and no other writer has added to it
@@ -170,6 +170,7 @@ func (s *scan) add(e Entry) {
 	}
 	s.follow(r, before)
 	s.misplaced = r.misplacedAfter(previous)
+	s.unsure = r.leavesOpen(previous, s.unsure)
 	if err == errBody {
 		s.damaged++
 		if r.kind == kindDeterminants { // no later record may be used as if it were there
@@ -222,13 +223,13 @@ func (s *scan) follow(r record, before line) {
 	case r.kind == kindRebegin, stranger, s.started && r.count < s.count:
 		s.snaps, s.fulls, s.upload, s.broken, s.found = nil, nil, upload{}, true, false
 		s.lose(r.count)
-	case r.count != s.count:
+	case r.count != s.count, s.broken && (higher || other): // no writer begins on a broken past: it has read another one
 		s.lose(r.count)
 	}
 	if !s.started {
 		s.origin, s.whole = r.id.writer, r.kind == kindBegin && r.incarnation == 1
 	}
-	s.started, s.unsure = true, 0
+	s.started = true
 }
 
 // lose gives up the determinant records up to number count: they, or some of them, are missing.

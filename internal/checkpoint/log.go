@@ -36,7 +36,7 @@ type Log interface {
 	// not answer, and with ErrGone. Yield may be called with the entries that were read before an error.
 	Read(ctx context.Context, alias msgid.Alias, from, to Pos, yield func(Entry) error) error
 	// Last returns alias's last entry, or one with Pos 0 if it has none, without reading those before. It fails as Read
-	// does.
+	// does, and with ErrDamaged if the log knows that it has lost a later entry.
 	Last(ctx context.Context, alias msgid.Alias) (Entry, error)
 	// Purge removes alias's entries before below. It may be repeated.
 	Purge(ctx context.Context, alias msgid.Alias, below Pos) error

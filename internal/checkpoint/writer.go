@@ -50,6 +50,8 @@ type Writer struct {
 	fenced uint64 // the epoch of the reading that led to its last fence
 	epoch  uint64 // of the log, when the writer last read it
 	buf    []byte
+
+	bridged bool // a bridge is in the log, and no record of this writer behind it
 }
 
 // landed is a commit record that is in the log. It may get there after the step that tried has failed.
@@ -232,6 +234,8 @@ func (w *Writer) put(ctx context.Context, k kind, keep Pos, body ...[]byte) (Pos
 			return found, nil
 		case w.last != before:
 			continue // a late record of ours is in its place; this record goes behind it
+		case errors.Is(err, ErrOverlooked) && k != kindRebegin: // after a loss no copy may have it
+			w.bridge(ctx)
 		case !open && attempt >= maxTries:
 			return fail(err)
 		}
@@ -311,7 +315,7 @@ func (w *Writer) outranked(i msgid.Incarnation, writer uint64) bool {
 
 // land takes note of a record of ours that is in the log.
 func (w *Writer) land(pos Pos, r record) {
-	w.last, w.line.id = base{pos, r.id}, r.id
+	w.last, w.line.id, w.bridged = base{pos, r.id}, r.id, false
 	switch r.kind {
 	case kindDeterminants:
 		w.count++

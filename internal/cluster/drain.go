@@ -55,19 +55,20 @@ func (r *Record) Plan() uint64 {
 
 // Lifecycle returns the state of the coordinator, which the record stores in several fields.
 func (r *Record) Lifecycle() lifecycle.State {
-	s := lifecycle.State{
+	s := lifecycle.Persisted{
 		Stopped: r.Stopped, Unsettled: r.Start != nil, Parked: r.Parked, Flush: r.Start.Flushes(),
 		Outdated: len(r.Spec.Versions) > 0 && r.Written.Format < r.Spec.Versions[0].Format,
 	}
+	replacing := func() { s.Goal, s.Phase, s.Parked = lifecycle.ToReplace, lifecycle.Draining, "" }
 	switch d, h := r.Drain, r.Handover; {
 	case r.Start != nil && r.Start.Probation:
 		s.Phase = lifecycle.Starting
 	case r.Rescale != nil:
-		s = s.Begin(lifecycle.ToReplace)
+		replacing()
 		s.Look = lifecycle.Look(r.Rescale.QuiescePositions).Sum()
 	case d != nil:
 		if d.Next != nil {
-			s = s.Begin(lifecycle.ToReplace)
+			replacing()
 		}
 		s.Look, s.Hold, s.Trial, s.Clean = d.Look, d.Hold, d.Trial, d.Clean
 	case h.Is(ForRestore): // less output comes again
@@ -79,5 +80,5 @@ func (r *Record) Lifecycle() lifecycle.State {
 		s.Goal, s.Phase, s.Attempt, s.Look, s.StopAfter = h.Goal(), h.Step, h.Attempt, h.Look, h.Stop
 		s.Routine = h.Is(ForPoint)
 	}
-	return s
+	return lifecycle.Load(s)
 }

@@ -76,7 +76,7 @@ func (h *Handover) Goal() lifecycle.Goal {
 
 // Pauses reports whether the topology stands still for the handover, which may be nil.
 func (h *Handover) Pauses() bool {
-	return h != nil && lifecycle.State{Phase: h.Step, StopAfter: h.Stop}.Pauses()
+	return h != nil && lifecycle.Load(lifecycle.Persisted{Phase: h.Step, StopAfter: h.Stop}).Pauses()
 }
 
 // Export returns what the topology's workers write for the handover, which may be nil.

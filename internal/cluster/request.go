@@ -34,7 +34,7 @@ const (
 	VerbPrograms   = "programs"   // Operate: ProgramsRequest, ProgramsReply
 	VerbDrainHost  = "drain-host" // Operate: DrainHostRequest, DrainHostReply
 	VerbList       = "list"       // View: no request, ListReply
-	VerbDescribe   = "describe"   // View: NameRequest, Description
+	VerbDescribe   = "describe"   // View: DescribeRequest, Description
 	VerbExplain    = "explain"    // View: ExplainRequest, ExplainReply
 	VerbRemove     = "remove"     // Admin: NameRequest of a supervisor that is gone, Host
 
@@ -474,6 +474,7 @@ type Description struct {
 	Log      LogUse           `json:"log,omitzero"`
 	Build    build.Build      `json:"build,omitzero"`     // of the leading nimbus
 	Standbys []StandbyStatus  `json:"standbys,omitempty"` // in the order of the plan
+	History  *History         `json:"history,omitempty"`  // only on request; a nimbus of an earlier release has none
 }
 
 // A WorkerStatus is the state of a worker.

@@ -48,6 +48,15 @@ type Operator struct {
 	Log      bool     `json:"log,omitempty"`     // its tasks keep a log
 	Standby  bool     `json:"standby,omitempty"` // each task is to have one
 	Cache    int64    `json:"cache,omitempty"`   // bytes of memory for each task's state on disk; 0: it has none
+	Display
+}
+
+// A Display is topology.Display. A program of an earlier release has none.
+type Display struct {
+	Names    []string `json:"display_names,omitempty"`
+	LagUnit  string   `json:"lag_unit,omitempty"`
+	Internal bool     `json:"internal,omitempty"`
+	FedBy    string   `json:"fed_by,omitempty"`
 }
 
 // Reserved returns the bytes of memory that a task, or its standby, takes of a supervisor.

@@ -21,6 +21,7 @@ func TestSurface(t *testing.T) {
 		"heartbeat": Heartbeat{}, "host heartbeat": HostHeartbeat{}, "channels": []Channel{},
 
 		"request by name":   NameRequest{},
+		"request describe":  DescribeRequest{},
 		"request submit":    SubmitRequest{},
 		"request kill":      KillRequest{},
 		"request rebalance": RebalanceRequest{},

@@ -3,6 +3,7 @@ package compat
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -23,6 +24,7 @@ const (
 	half           = "half"     // its topology
 	copied         = "copy.log" // by "askback replay"
 	copiedTask     = "stamp.0"
+	fixtureStore   = "512MB" // so that the shares which its streams reserve fit on any machine
 
 	// standIn is submitted in place of a program of many megabytes. It runs that of the site's "bin".
 	standIn = "#!/usr/bin/env program\n"
@@ -51,6 +53,7 @@ func eachCluster(t *testing.T, test func(*testing.T, []byte)) {
 // resumeCluster starts the processes of a fixture, and submits nothing: the topology must go on.
 func resumeCluster(t *testing.T, bin string, fixture []byte) {
 	s := newSite(t)
+	s.store = fixtureStore
 	unpackTo(t, fixture, s.dir)
 	s.startOpen(bin)
 	s.finish(bin, half, scenario.Size)
@@ -93,6 +96,7 @@ func replayCopy(t *testing.T, fixture []byte) {
 // runClusterHalf returns what a cluster leaves when all its processes are killed at once.
 func runClusterHalf(t *testing.T, bin string) []byte {
 	s := newSite(t)
+	s.store = fixtureStore
 	s.makeSecretsKey(bin)
 	s.startOpen(bin)
 	s.write("stand-in", standIn, 0o755)
@@ -132,8 +136,8 @@ func (s *site) startOpen(bin string) {
 	must.Do(s, os.Symlink(bin, s.path("bin")))
 	address := s.address()
 	s.env = append(s.env, "ASKBACK_SERVER=nats://"+address)
-	// Streams reserve shares of the store. With a limit, those of a fixture fit on any machine.
-	s.write("server.conf", "listen: "+address+"\njetstream { store_dir: store, max_file_store: 512MB }\n", 0o644)
+	config := fmt.Sprintf("listen: %s\njetstream { store_dir: store, max_file_store: %s }\n", address, s.store)
+	s.write("server.conf", config, 0o644)
 	s.start(bin, "server", "askback", "server", "--config", "server.conf")
 	s.startNimbus(bin, "nimbus")
 	for _, name := range supervisors {

@@ -34,7 +34,8 @@ type site struct {
 	dir     string // the working directory of all processes
 	logs    string
 	env     []string
-	secured bool // by the directory "keys"
+	secured bool   // by the directory "keys"
+	store   string // the limit of an open server's files, of which streams reserve shares
 	daemons map[string]*daemon
 }
 
@@ -63,6 +64,7 @@ func newSite(t *testing.T) *site {
 		suite.Lacks(t, "supervisors need Linux")
 	}
 	s := &site{T: t, dir: janitor.Dir(t, "askback-site-"), logs: t.TempDir(), daemons: map[string]*daemon{}}
+	s.store = "2GB" // each move of state makes another task log
 	janitor.After(t, killAll, s.dir)
 	s.env = []string{"PATH=" + s.path("bin") + ":" + os.Getenv("PATH")} // see scenario/program
 	t.Cleanup(func() {
@@ -220,13 +222,18 @@ func (s *site) ask(bin, verb string, args ...string) {
 	must.Do(s, s.try(bin, nil, verb, args...))
 }
 
+// logSize returns the room for the task log of a topology that reads so many values. The log must hold the whole run,
+// since nothing in it is purged before the server has synced, which takes minutes. On a busy machine the snapshots
+// hold more unacknowledged frames, and a value can take over 150 bytes.
+func logSize(values int64) string { return fmt.Sprint(max(16, values/1000), "MiB") }
+
 // submit runs scenario.Cluster on both supervisors. Its files are in the directory of its name.
 func (s *site) submit(bin, program, name string, size int64) {
 	s.Helper()
 	must.Do(s, os.MkdirAll(s.path(name, "out"), 0o755))
 	s.write("word", scenario.Secret, 0o600)
 	var v view.Topology
-	must.Do(s, s.try(bin, &v, "submit", program, "--name", name, "--workers", "2", "--task-log-size", "16MiB",
+	must.Do(s, s.try(bin, &v, "submit", program, "--name", name, "--workers", "2", "--task-log-size", logSize(size),
 		"--secrets-key", "keys/secrets.pub", "--secret-file", "word=word", "--", name, fmt.Sprint(size)))
 	p := slices.DeleteFunc(v.Placement, func(p view.Placement) bool { return len(p.Tasks) == 0 }) // of standbys
 	if len(p) != 2 || p[0].Supervisor == p[1].Supervisor {
@@ -253,10 +260,13 @@ func (s *site) shows(bin, name, what string, condition func(*view.Description) b
 		if d.Topology.Status == cluster.Failed {
 			s.Fatalf("%s has failed: %s", name, d.Topology.Reason)
 		}
-		if !condition(d) {
-			return fmt.Errorf("%s does not show %s: %s", name, what, must.Get(json.Marshal(d)))
+		if condition(d) {
+			return nil
 		}
-		return nil
+		if d.TaskLog != nil && d.TaskLog.Full {
+			s.Fatalf("%s does not show %s, and its task log is full: %+v", name, what, *d.TaskLog)
+		}
+		return fmt.Errorf("%s does not show %s: %s", name, what, must.Get(json.Marshal(d)))
 	})
 	return d
 }

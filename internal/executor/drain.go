@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/internal/lifecycle"
@@ -98,14 +100,37 @@ func (e *Executor) publishOrders(in *incarnation, proven uint64) {
 			e.rests = i.Incarnation
 		}
 	}
-	on, eager := in.core.Probation()
+	probationNews := e.publishProbation(in)
 	proven = cmp.Or(proven, i.Proven) // a proof outlives the incarnation
 	news := i.Quiesced != 0 && (i.Quiesced != number || i.QuiescePositions != positions || !maps.EqualFunc(i.Holders, holders, slices.Equal)) ||
-		proven != i.Proven || on && (!i.Probation || eager != i.Eager)
-	if i.Proven, i.Probation, i.Eager = proven, on, eager; news {
+		proven != i.Proven || probationNews
+	i.Proven = proven
+	if news {
 		e.opt.OnChange()
 		e.opt.OnReport()
 	}
+}
+
+// publishProbation notes how the task stands on probation, and reports whether that is news. The caller holds mu.
+func (e *Executor) publishProbation(in *incarnation) bool {
+	i := &e.info
+	on, eager, first, feeds := i.Probation, i.Eager, i.FirstTuple, len(i.Feeds)
+	in.core.ReportProbation(&i.Task)
+	return i.Probation && (!on || i.Eager != eager || i.FirstTuple != first || len(i.Feeds) != feeds)
+}
+
+// longRead is how long a call of a source must take to count as work on its first record.
+const longRead = 500 * time.Millisecond
+
+// readsFirst reports whether the steps that are fused with a source on probation are busy with their first
+// record. The task cannot say so itself: it learns of a record only when the call has returned.
+func (e *Executor) readsFirst(i *Info) bool {
+	op := e.opt.Config.Task.Operator
+	if !i.Probation || op.Spout == nil || len(i.Feeds) > 0 || !strings.HasPrefix(op.Note, "fused: ") {
+		return false
+	}
+	call := e.Calling()
+	return call.Method != "" && call.For >= longRead
 }
 
 // rerouted reports whether the latest rules send values over other channels on their way to an operator.

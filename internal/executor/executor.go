@@ -72,7 +72,7 @@ type Options struct {
 	OnFailure  func(err error) // called for each failure that leads to a restart
 
 	// OnReport is called when the task has done what its orders ask: it is proven, stands still, or
-	// has begun or become Eager on probation. OnChange is called then too, when its state changes,
+	// has come further on probation. OnChange is called then too, when its state changes,
 	// and at its first snapshot. Both are called under the executor's lock.
 	OnReport, OnChange func()
 }
@@ -273,6 +273,7 @@ func (e *Executor) incarnate(ctx context.Context) (caughtUp bool, err error) {
 	in.gauge.depth = depth(cfg.Task.Operator, map[*topology.Operator]int64{})
 	cfg.Wake, cfg.Load = in.inbox.wake, in.gauge.load
 	cfg.Wait = func() error { return in.wait(calls) }
+	cfg.Publish = func() { e.publish(in) }
 	cfg.Stopwatch = func() time.Duration { return time.Since(in.began) }
 	err = guard.Call(cfg.Task.Alias, func() (err error) {
 		in.core, err = task.NewCore(calls, cfg, history, in)

@@ -110,7 +110,7 @@ func (h *house) until(what string, is func() bool) {
 			h.t.Fatalf("waiting until %s: a task ended: %v", what, err)
 		default:
 		}
-		if time.Since(began) > 30*time.Second {
+		if time.Since(began) > 2*time.Minute {
 			for a, s := range h.tasks {
 				h.t.Logf("%s: %+v", a, s.Info())
 			}

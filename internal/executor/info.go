@@ -39,6 +39,9 @@ func (e *Executor) Info() Info {
 	if i.State != status.Failed {
 		i.Problem = e.Problem()
 	}
+	if e.readsFirst(&i) {
+		i.FirstTuple = status.FirstRunning
+	}
 	if s := e.standby.Load(); s != nil && e.opt.KeepStandby {
 		i.Standby = new(s.Status())
 	}

@@ -38,6 +38,9 @@ func Apply(ctx context.Context, from, to savepoint.File, edits ...Edit) (done Ed
 			if err != nil {
 				return nil, err
 			}
+			if s.step.IsDormant() {
+				return nil, fmt.Errorf("the state of step %q is dormant: edit it when the program has the step again", step)
+			}
 			editors[step] = newEditor(&s.step, &done)
 		}
 		return editors[step].(*editor), nil

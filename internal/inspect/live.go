@@ -3,6 +3,7 @@ package inspect
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -85,6 +86,12 @@ func (l *live) find(ctx context.Context, name string, fresh bool) (*home, error)
 		}
 	}
 	h := *l.home(name)
+	if h.step.IsDormant() && !fresh { // it may have returned
+		return l.find(ctx, name, true)
+	}
+	if h.step.IsDormant() {
+		return nil, &KeyError{fmt.Sprintf("the state of step %q is dormant: take a savepoint, and look at that", name)}
+	}
 	h.remembered = !fresh
 	return &h, nil
 }

@@ -237,6 +237,9 @@ func Summarize(steps []savepoint.Step) []Summary {
 		if step.Settings.Kind != "" {
 			s.Kind = string(step.Settings.Kind)
 		}
+		if step.IsDormant() {
+			s.Kind = "dormant"
+		}
 		for _, t := range tablesOf(step) {
 			if t.kind == kindInternal {
 				continue

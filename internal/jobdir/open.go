@@ -14,6 +14,7 @@ import (
 
 	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/checkpoint/natslog"
+	"github.com/askback/askback/internal/jobdir/inventory"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/savepoint/natsstore"
 	"github.com/askback/askback/internal/stored"
@@ -70,7 +71,7 @@ func running(dir string) *Job {
 }
 
 func stopped(ctx context.Context, dir string) (*Job, error) {
-	server, err := embed.Start(embed.Options{Dir: dir})
+	server, err := embed.Start(embed.Options{Dir: dir, Inventory: inventory.New(inventory.Options{})})
 	if err != nil {
 		return nil, err
 	}

@@ -23,7 +23,7 @@ func (s *Store) RawMaps(all bool) (maps []*Raw) {
 		s = s.of
 	}
 	for _, t := range s.tables {
-		if name, within := strings.CutPrefix(t.name, prefix); within && !hidden(name) && (all || slices.Contains(s.ofUsers, t)) {
+		if name, within := strings.CutPrefix(t.name, prefix); within && ofStep(t.name) && (all || slices.Contains(s.ofUsers, t)) {
 			maps = append(maps, &Raw{Map: t, title: name})
 		}
 	}

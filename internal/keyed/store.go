@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/msgid"
@@ -19,8 +20,8 @@ var (
 	ErrName       = errors.New("state: invalid name of a map")
 	ErrOpen       = errors.New("state: map is open already")
 	ErrValue      = errors.New("state: unsupported type of value")
-	ErrKind       = errors.New("state: snapshot holds another type")
-	ErrCorrupt    = errors.New("state: damaged snapshot")
+	ErrKind       = failure.New(failure.ProgramDiffers, "state: snapshot holds another type")
+	ErrCorrupt    = failure.New(failure.Damaged, "state: damaged snapshot")
 	ErrEncode     = errors.New("state: value cannot be encoded")
 	ErrNoSnapshot = errors.New("state: no snapshot is in progress")
 	ErrBusy       = errors.New("state: a snapshot is in progress")
@@ -158,10 +159,19 @@ func (s *Store) open(name string, key, value reflect.Type) (*Map, error) {
 	return m, nil
 }
 
+// Remains names the map in which a task keeps the dormant state of its job. It belongs to no step.
+const Remains = "askback-dormant"
+
+// RemainsBlock is the size of that map's values, in bytes. A snapshot encodes thousands of them between two frames.
+const RemainsBlock = 2 << 10
+
+// ofStep reports whether a map holds entries of one of the task's steps.
+func ofStep(name string) bool { return !hidden(name) && name != Remains }
+
 // Len counts entries.
 func (s *Store) Len() (n int) {
 	for _, t := range s.tables {
-		if !hidden(t.name) {
+		if ofStep(t.name) {
 			n += t.len
 		}
 	}
@@ -171,6 +181,11 @@ func (s *Store) Len() (n int) {
 // Size estimates the bytes in memory.
 func (s *Store) Size() (n int) {
 	s.Sizes(func(_ string, _, bytes int) { n += bytes })
+	for _, t := range s.tables {
+		if t.name == Remains && s.disk == nil {
+			n += t.len * RemainsBlock
+		}
+	}
 	for _, k := range s.kept {
 		n += len(k.raw)
 	}
@@ -184,7 +199,7 @@ func (s *Store) Sizes(yield func(name string, entries, bytes int)) {
 		if t.homes != nil && t.homes.records != nil && t.homes.records.nextSeq > 0 {
 			size += t.homes.records.size()
 		}
-		if !hidden(t.name) {
+		if ofStep(t.name) {
 			yield(t.name, t.len, size)
 		}
 	}

@@ -6,13 +6,14 @@
 //
 //   - A State is all that must survive the coordinator. Nimbus keeps it in the topology's record.
 //     A local run dies with its tasks, and derives its first State from the label of the log.
+//     Its fields are private: Persisted is the form in which it is stored.
 //   - Orders follow from the State. They are all that a task knows of the lifecycle.
 //   - A View is what the tasks have reported under these Orders.
 //   - A Decision is the next State, with the Action that leads to it.
 //
 // # The driver's duties
 //
-//  1. Turn a user's request into a State with State.Begin, and take a new Machine.
+//  1. Turn a user's request into a State with State.Drain, Save or Start, and take a new Machine.
 //  2. Call Machine.Step when a report has come, and at Decision.Wake.
 //  3. Perform the Action and store the next State, both or neither. After neither, step again.
 //  4. Only then give the tasks the new Orders, under a revision that none has had before.
@@ -20,6 +21,11 @@
 //
 // A Machine holds only timers. So a coordinator may die at any moment: the next one begins with the
 // stored State and an empty View, and at worst waits longer.
+//
+// # A start
+//
+// Decide takes what is Stored and what is Wanted, and returns what the tasks begin from: the log, a
+// savepoint, or nothing. The Machine then leads them through the trial or the probation.
 //
 // # A drain
 //

@@ -13,12 +13,6 @@ type Millis = int64
 
 const (
 	mostAttempts = 5
-	// quietProbation is how long the tasks must run without a failure while no sink has work. No
-	// output waits for it.
-	quietProbation Millis = 3000
-	// parkedProbation is the same after a move around parked operators, whatever sinks have. The
-	// program gets the tuples at which the last one has failed, and no other input.
-	parkedProbation Millis = 1000
 	// aheadPatience is the least while the topology still works. A program may have to be fetched.
 	aheadPatience Millis = 60_000
 )
@@ -45,6 +39,7 @@ type Machine struct {
 
 	begun      bool // all tasks on probation run
 	begunSince Millis
+	quietSince Millis // they have, and none was busy with its first tuple
 }
 
 // A mark changes whenever a topology comes nearer to its Goal.
@@ -57,21 +52,21 @@ type mark struct {
 
 // Step decides what happens next.
 func (m *Machine) Step(now Millis, s State, v *View) Decision {
-	at := mark{s.Phase, s.Attempt, v.Progress, s.Parked}
-	if s.Phase == Draining { // tasks that never stand still write ahead for ever
+	at := mark{s.phase, s.attempt, v.Progress, s.parked}
+	if s.phase == Draining { // tasks that never stand still write ahead for ever
 		at.progress = 0
 	}
 	if at != m.at {
 		m.at, m.atSince = at, now
 	}
-	m.begun = m.begun && (s.Phase == Cutting || s.Phase == Starting)
+	m.begun = m.begun && (s.phase == Cutting || s.phase == Starting)
 
 	d := m.decide(now, s, v)
-	limit := patience(s.Phase, v)
+	limit := patience(s.phase, v)
 	switch due := m.atSince + limit; {
 	case d.Do != Wait || limit == 0:
 	case now >= due:
-		if around, more := s.park(v, behind); more && s.Phase == Draining {
+		if around, more := s.park(v, behind); more && s.phase == Draining {
 			return around
 		}
 		d = s.Abandon(d.Why, false)
@@ -99,8 +94,8 @@ func patience(p Phase, v *View) Millis {
 
 // Abandon lets a topology go on as it was, with another attempt if that may help.
 func (s State) Abandon(why string, transient bool) Decision {
-	if transient && s.Attempt > 0 && s.Attempt < mostAttempts {
-		s.Phase, s.Attempt, s.Look = Preparing, s.Attempt+1, 0
+	if transient && s.attempt > 0 && s.attempt < mostAttempts {
+		s.phase, s.attempt, s.look = Preparing, s.attempt+1, 0
 		return Decision{Do: Retry, Next: s, Why: why}
 	}
 	return Decision{Do: GiveUp, Next: s.ended(), Why: why}
@@ -110,15 +105,15 @@ func (m *Machine) decide(now Millis, s State, v *View) Decision {
 	if d, more := s.park(v, InTrouble); more {
 		return d
 	}
-	proven := func(t *status.Task) bool { return t.Proven == s.Trial }
+	proven := func(t *status.Task) bool { return t.Proven == s.trial }
 	switch {
-	case s.Phase != Running && v.Obstacle != "":
+	case s.phase != Running && v.Obstacle != "":
 		return s.Abandon(v.Obstacle, v.Transient)
-	case s.Trial != 0 && (v.all(proven) || m.Bug == OneProof && v.first(proven) != nil):
-		s.Trial = 0
+	case s.trial != 0 && (v.all(proven) || m.Bug == OneProof && v.first(proven) != nil):
+		s.trial = 0
 		return s.by(Pass)
 	}
-	switch s.Phase {
+	switch s.phase {
 	case Running:
 		return m.onRunning(s, v)
 	case Preparing:
@@ -128,7 +123,7 @@ func (m *Machine) decide(now Millis, s State, v *View) Decision {
 		}
 		return s.unless(lack, Export, Writing)
 	case Writing:
-		if s.Goal == ToMove {
+		if s.goal == ToMove {
 			return s.unless(v.Unwritten, Advance, Loading)
 		}
 		return s.unless(v.Unwritten, Advance, Draining)
@@ -139,37 +134,37 @@ func (m *Machine) decide(now Millis, s State, v *View) Decision {
 	case Cutting, Storing:
 		return m.onCutting(now, s, v)
 	case Starting:
-		return m.probation(now, s, v.Reports, v.Inactive)
+		return m.probation(now, s, v.Reports, v)
 	}
-	return s.wait(fmt.Sprintf("this release does not know the step %q", s.Phase))
+	return s.wait(fmt.Sprintf("this release does not know the step %q", s.phase))
 }
 
 func (m *Machine) onRunning(s State, v *View) Decision {
-	if s.Flush && !s.Hold && s.Parked == "" { // the savepoint stays meanwhile, and with it the reason
+	if s.flush && !s.hold && s.parked == "" { // the savepoint stays meanwhile, and with it the reason
 		d, drained := m.drain(s, v)
 		if drained {
-			d.Next.Flush, d.Next.Look = false, 0
+			d.Next.flush, d.Next.look = false, 0
 		}
 		return d
 	}
 	// All must have reported under these Orders: who lags could start a task on probation, which
 	// needs the savepoint.
-	if s.Unsettled && !s.Flush && (v.all(func(t *status.Task) bool { return t.HasSnapshot }) || m.Bug == StartForgotten) {
-		s.Unsettled = false
+	if s.unsettled && !s.flush && (v.all(func(t *status.Task) bool { return t.HasSnapshot }) || m.Bug == StartForgotten) {
+		s.unsettled = false
 		return s.by(Settle)
 	}
-	if !s.Hold || s.Parked != "" {
+	if !s.hold || s.parked != "" {
 		return s.wait("")
 	}
 	if d, drained := m.drain(s, v); !drained && (!v.Undrainable || v.Missing != "") {
 		return d
 	}
-	released := State{Stopped: s.Stopped, Outdated: s.Outdated, Unsettled: s.Unsettled}
+	released := State{stopped: s.stopped, outdated: s.outdated, unsettled: s.unsettled}
 	switch sink := v.first(func(t *status.Task) bool { return t.Unsure }); {
-	case sink != nil && !s.Clean:
+	case sink != nil && !s.clean:
 		return Decision{Do: PutOff, Next: released, Why: unsure(sink.Alias.Operator)}
-	case s.Outdated: // and it holds on, until no task under the earlier rules is left
-		s.Outdated, s.Clean, s.Look, s.Trial = false, true, 0, 0
+	case s.outdated: // and it holds on, until no task under the earlier rules is left
+		s.outdated, s.clean, s.look, s.trial = false, true, 0, 0
 		return s.by(Upgrade)
 	}
 	return released.by(Release)
@@ -177,21 +172,21 @@ func (m *Machine) onRunning(s State, v *View) Decision {
 
 func (m *Machine) onDraining(s State, v *View) Decision {
 	switch d, drained := m.drain(s, v); {
-	case !drained && (m.Bug != CutEarly || s.Attempt == 0):
+	case !drained && (m.Bug != CutEarly || s.attempt == 0):
 		return d
-	case s.Goal == ToReplace:
-		s.Clean = true
+	case s.goal == ToReplace:
+		s.clean = true
 		s = s.Switched(0)
-		s.Hold = m.Bug != NoHold
+		s.hold = m.Bug != NoHold
 		return s.by(Switch)
-	case s.Goal == ToStop && s.Outdated: // it was put off
-		s.Outdated, s.Look = false, 0
+	case s.goal == ToStop && s.outdated: // it was put off
+		s.outdated, s.look = false, 0
 		return s.by(Upgrade)
-	case s.Goal == ToStop:
-		s.Stopped = true
+	case s.goal == ToStop:
+		s.stopped = true
 		return s.ended().by(Stop)
 	}
-	s.Phase = Cutting
+	s.phase = Cutting
 	return s.by(Cut)
 }
 
@@ -201,53 +196,26 @@ func (m *Machine) drain(s State, v *View) (d Decision, drained bool) {
 	if why != "" {
 		return s.wait(why), false
 	}
-	before := s.Look
-	s.Look = look.Sum()
-	return s.by(Advance), before != 0 && s.Look == before || m.Bug == OneLook
+	before := s.look
+	s.look = look.Sum()
+	return s.by(Advance), before != 0 && s.look == before || m.Bug == OneLook
 }
 
 func (m *Machine) onCutting(now Millis, s State, v *View) Decision {
 	switch {
-	case s.Goal == ToMove: // the next tasks begin only when they have read all of the savepoint
-		d := m.probation(now, s, v.Next, v.Inactive)
+	case s.goal == ToMove: // the next tasks begin only when they have read all of the savepoint
+		d := m.probation(now, s, v.Next, v)
 		if d.Do == Wait {
 			d.Why = cmp.Or(v.Unstored, d.Why)
 		}
 		return d
 	case v.Unstored == "":
-		s.Stopped = s.Stopped || s.StopAfter
+		s.stopped = s.stopped || s.stopAfter
 		return s.ended().by(Saved)
-	case s.Phase == Cutting:
+	case s.phase == Cutting:
 		return s.unless(v.Uncut, Advance, Storing)
 	}
 	return s.wait(v.Unstored)
-}
-
-// probation ends when all tasks run, and a sink has work or none is to be expected.
-func (m *Machine) probation(now Millis, s State, r Reports, inactive bool) Decision {
-	if r.Missing != "" {
-		return s.wait("of the new program, " + r.Missing)
-	}
-	late := r.first(func(t *status.Task) bool { return down(t) || !t.Probation && !complete(t) })
-	if late != nil && m.Bug != CommitEarly {
-		m.begun = false
-		return s.wait(fmt.Sprintf("task %s of the new program has yet to begin", late.Alias))
-	}
-	if !m.begun {
-		m.begun, m.begunSince = true, now
-	}
-	eager := inactive || r.all(complete) || r.first(func(t *status.Task) bool { return t.Eager }) != nil
-	due := m.begunSince + quietProbation
-	if s.Goal == ToMove && s.Parked != "" {
-		eager, due = false, m.begunSince+parkedProbation
-	}
-	if !eager && now < due {
-		return Decision{Next: s, Why: "no sink has had work yet", Wake: due}
-	}
-	if s.Unsettled = true; s.Goal == ToMove {
-		s.Flush, s.Parked, s.Hold = s.Parked != "", "", false
-	}
-	return Decision{Do: Commit, Next: s.ended(), After: now - m.begunSince}
 }
 
 func (s State) wait(why string) Decision { return Decision{Next: s, Why: why} }
@@ -260,6 +228,6 @@ func (s State) unless(lack string, do Action, to Phase) Decision {
 	if lack != "" {
 		return s.wait(lack)
 	}
-	s.Phase = to
+	s.phase = to
 	return s.by(do)
 }

@@ -23,7 +23,7 @@ func obedient() *View {
 // Each step is taken by another Machine, as after a crash.
 func TestSequences(t *testing.T) {
 	var running State
-	old := State{Outdated: true}
+	old := State{outdated: true}
 	unsure := func(v *View) { v.Tasks[1].Unsure = true }
 	for name, c := range map[string]struct {
 		from State
@@ -31,18 +31,18 @@ func TestSequences(t *testing.T) {
 		want []Action // without Advance
 		end  State
 	}{
-		"stop":                 {running.Begin(ToStop), nil, []Action{Stop}, State{Stopped: true}},
-		"replace":              {running.Begin(ToReplace), nil, []Action{Switch, Release}, running},
+		"stop":                 {running.Drain(ToStop), nil, []Action{Stop}, State{stopped: true}},
+		"replace":              {running.Drain(ToReplace), nil, []Action{Switch, Release}, running},
 		"no drain":             {old.Switched(9), nil, []Action{Pass, Upgrade, Release}, running},
 		"unsure":               {old.Switched(9), unsure, []Action{Pass, PutOff}, old},
-		"unsure, and replaced": {old.Begin(ToReplace), unsure, []Action{Switch, Upgrade, Release}, running},
-		"unsure, and stopped":  {old.Begin(ToStop), unsure, []Action{Upgrade, Stop}, State{Stopped: true}},
-		"another trial":        {State{Trial: 8}, nil, nil, State{Trial: 8}},
-		"save":                 {running.Begin(ToSave), nil, []Action{Export, Cut, Saved}, running},
-		"move":                 {running.Begin(ToMove), nil, []Action{Export, Cut, Commit, Settle}, running},
-		"start":                {State{Phase: Starting}, func(v *View) { v.Tasks[0].HasSnapshot = false }, []Action{Commit}, State{Unsettled: true}},
+		"unsure, and replaced": {old.Drain(ToReplace), unsure, []Action{Switch, Upgrade, Release}, running},
+		"unsure, and stopped":  {old.Drain(ToStop), unsure, []Action{Upgrade, Stop}, State{stopped: true}},
+		"another trial":        {State{trial: 8}, nil, nil, State{trial: 8}},
+		"save":                 {running.Save(Saving{}), nil, []Action{Export, Cut, Saved}, running},
+		"move":                 {running.Save(Saving{Move: true}), nil, []Action{Export, Cut, Commit, Settle}, running},
+		"start":                {State{phase: Starting}, func(v *View) { v.Tasks[0].HasSnapshot = false }, []Action{Commit}, State{unsettled: true}},
 		"broken": {
-			running.Begin(ToMove), func(v *View) { v.Obstacle, v.Transient = "restored", true },
+			running.Save(Saving{Move: true}), func(v *View) { v.Obstacle, v.Transient = "restored", true },
 			[]Action{Retry, Retry, Retry, Retry, GiveUp}, running,
 		},
 	} {
@@ -65,7 +65,7 @@ func TestSequences(t *testing.T) {
 
 func TestDrainNeedsTwoEqualLooks(t *testing.T) {
 	var m Machine
-	s, v := State{}.Begin(ToStop), obedient()
+	s, v := State{}.Drain(ToStop), obedient()
 	if d := m.Step(0, s, new(View)); d.Do == Stop {
 		t.Error("it is drained though no task has reported")
 	}
@@ -85,7 +85,7 @@ func TestDrainNeedsTwoEqualLooks(t *testing.T) {
 // A zombie of a parked task has acknowledged tuples that its successor may never have got.
 func TestDrainTrustsNoZombie(t *testing.T) {
 	var m Machine
-	s, v := State{}.Begin(ToStop), obedient()
+	s, v := State{}.Drain(ToStop), obedient()
 	v.Tasks[1].Incarnation = 7
 	for i, c := range []struct {
 		holder msgid.Incarnation
@@ -101,7 +101,7 @@ func TestDrainTrustsNoZombie(t *testing.T) {
 
 func TestFailureRestartsAQuietProbation(t *testing.T) {
 	var m Machine
-	s, v := State{Phase: Starting}, obedient()
+	s, v := State{phase: Starting}, obedient()
 	v.Tasks[0].Eager, v.Tasks[1].Eager = false, false
 	m.Step(0, s, v)
 	v.Tasks[0].State = status.Restarting
@@ -121,12 +121,12 @@ func TestTimeLimits(t *testing.T) {
 		streamed bool
 		want     Millis // when it is given up, with progress at 10 s
 	}{
-		{State{Goal: ToSave, Phase: Writing}, false, 70_000},
-		{State{Goal: ToSave, Phase: Writing}, true, 0},
-		{State{Goal: ToSave, Phase: Draining}, true, 30_000},
-		{State{Goal: ToSave, Phase: Storing}, false, 40_000},
-		{State{Hold: true}, false, 0},
-		{State{Phase: Starting}, false, 0},
+		{State{goal: ToSave, phase: Writing}, false, 70_000},
+		{State{goal: ToSave, phase: Writing}, true, 0},
+		{State{goal: ToSave, phase: Draining}, true, 30_000},
+		{State{goal: ToSave, phase: Storing}, false, 40_000},
+		{State{hold: true}, false, 0},
+		{State{phase: Starting}, false, 0},
 	} {
 		var m Machine
 		v := &View{Reports: Reports{Missing: "all"}, Unwritten: "all", Unstored: "all", Patience: PatienceFor(1000), Streamed: c.streamed}

@@ -49,7 +49,7 @@ func behind(t *status.Task) bool { return t.QuiescePositions == 0 && t.Queued > 
 // park parks the operators of the tasks that hold up a savepoint, and reports whether there are new
 // ones. A log under earlier rules must stay as its release can read it.
 func (s State) park(v *View, holdsUp func(*status.Task) bool) (Decision, bool) {
-	if !v.Parks || s.Attempt == 0 || s.Outdated || s.Phase == Cutting || s.Phase == Storing {
+	if !v.Parks || s.attempt == 0 || s.outdated || s.phase == Cutting || s.phase == Storing {
 		return Decision{}, false
 	}
 	names := slices.Clone(v.Suspects)
@@ -58,7 +58,7 @@ func (s State) park(v *View, holdsUp func(*status.Task) bool) (Decision, bool) {
 			names = append(names, t.Alias.Operator)
 		}
 	}
-	before := s.Parked
-	s.Parked, s.Look = before.With(names...), 0
-	return s.by(Park), s.Parked != before
+	before := s.parked
+	s.parked, s.look = before.With(names...), 0
+	return s.by(Park), s.parked != before
 }

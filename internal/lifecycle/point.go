@@ -27,7 +27,7 @@ type Pace struct {
 
 // Due reports whether to take a restore point now. A topology in trouble would only pause in vain.
 func (p Pace) Due(s State, r Reports) bool {
-	if !s.Idle() || s.Outdated || s.Parked != "" || r.all(complete) || r.Work() == p.Work ||
+	if !s.Idle() || s.outdated || s.parked != "" || r.all(complete) || r.Work() == p.Work ||
 		!r.all(func(t *status.Task) bool { return t.Healthy() && !down(t) }) {
 		return false
 	}

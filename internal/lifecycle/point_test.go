@@ -24,7 +24,7 @@ func TestRestorePointsArePaced(t *testing.T) {
 		"quiet":           {Pace{Age: 900_000, Cost: 1000}, State{}, quiet, true},
 		"by the user":     {Pace{Every: 10, Age: 10, Cost: 1000}, State{}, busy, true},
 		"nothing changed": {Pace{Age: 60_000, Work: Reports{Tasks: []status.Task{quiet}}.Work()}, State{}, marked, false},
-		"during a deploy": {Pace{Age: 60_000}, State{Hold: true}, busy, false},
+		"during a deploy": {Pace{Age: 60_000}, State{hold: true}, busy, false},
 		"in trouble":      {Pace{Age: 60_000}, State{}, status.Task{State: status.Restarting}, false},
 	} {
 		if got := c.Due(c.State, Reports{Tasks: []status.Task{c.task}}); got != c.due {

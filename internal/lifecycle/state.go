@@ -26,75 +26,83 @@ const (
 	Starting  Phase = "starting" // it begins from a complete savepoint, on probation
 )
 
-// A State is where a topology is in its life. The zero value just runs.
+// A State is where a topology is in its life. The zero value just runs. It changes by a Decision of the
+// Machine, and by the operations in operation.go.
 type State struct {
-	Goal    Goal
-	Phase   Phase
-	Attempt int    // at a savepoint, from 1
-	Look    uint64 // the Sum of the last Look of this drain; 0: there is none yet
+	goal    Goal
+	phase   Phase
+	attempt int    // at a savepoint, from 1
+	look    uint64 // the Sum of the last Look of this drain; 0: there is none yet
 
-	StopAfter bool // it becomes Stopped at its savepoint
-	Stopped   bool // it reads no input, in whichever Phase
-	Routine   bool // nobody has asked for its savepoint, which is a restore point or a scheduled backup
+	stopAfter bool // it becomes stopped at its savepoint
+	stopped   bool
+	routine   bool
 
-	// Hold is set from a change of the program or its rules until all tasks stand still with them.
-	Hold bool
-	// Trial is a number that no tasks of another program have, until each task has repeated its log.
-	Trial uint64
-	// Clean is set during a Hold if nothing was read since a drain: any program can go on.
-	Clean bool
-	// Outdated is set while the log has the rules of an earlier release than the program.
-	Outdated bool
-	// Unsettled is set while some task may need the savepoint that it has begun from.
-	Unsettled bool
+	// hold is set from a change of the program or its rules until all tasks stand still with them.
+	hold      bool
+	trial     uint64
+	clean     bool
+	outdated  bool
+	unsettled bool
 
-	// Parked are the operators that a savepoint does not wait for: it holds their input instead. They
-	// stay parked while the topology is Stopped.
-	Parked Operators
-	// Flush is set from a start with tuples in flight until those are processed. No input is read.
-	Flush bool
+	parked Operators
+	flush  bool
 }
 
-// Begin returns the first State on the way to a goal. A Hold and a Trial go on meanwhile.
-func (s State) Begin(g Goal) State {
-	parked := s.Parked
-	s = s.ended()
-	if s.Goal, s.Phase, s.Parked = g, Draining, ""; g == ToSave || g == ToMove {
-		s.Phase, s.Attempt, s.Parked = Preparing, 1, parked
-	}
-	return s
-}
+// Goal returns what a user has asked for; 0 if nothing is under way.
+func (s State) Goal() Goal { return s.goal }
 
-// Switched returns the State in which another program begins on the log. It is on a trial of that
-// number, unless the log is Clean.
-func (s State) Switched(trial uint64) State {
-	s = s.ended()
-	if s.Hold, s.Trial = true, trial; s.Clean {
-		s.Trial = 0
-	}
-	return s
-}
+// Phase returns how far the topology has come towards its Goal.
+func (s State) Phase() Phase { return s.phase }
+
+// Saves reports whether an attempt at a savepoint is under way.
+func (s State) Saves() bool { return s.attempt > 0 }
+
+// Stopped reports whether the topology reads no input, in whichever Phase.
+func (s State) Stopped() bool { return s.stopped }
+
+// Routine reports whether nobody has asked for the savepoint, which is a restore point or a scheduled backup.
+func (s State) Routine() bool { return s.routine }
+
+// Trial returns a number that no tasks of another program have, until each task has repeated its log; then 0.
+func (s State) Trial() uint64 { return s.trial }
+
+// Clean reports, during a Hold, whether nothing was read since a drain: any program can go on.
+func (s State) Clean() bool { return s.clean }
+
+// Outdated reports whether the log has the rules of an earlier release than the program.
+func (s State) Outdated() bool { return s.outdated }
+
+// Unsettled reports whether some task may need the savepoint that it has begun from.
+func (s State) Unsettled() bool { return s.unsettled }
+
+// Parked returns the operators that a savepoint does not wait for: it holds their input instead. They
+// stay parked while the topology is Stopped.
+func (s State) Parked() Operators { return s.parked }
+
+// Flush is true from a start with tuples in flight until those are processed. No input is read.
+func (s State) Flush() bool { return s.flush }
 
 // ended returns the State without its Goal.
 func (s State) ended() State {
-	s.Goal, s.Phase, s.Attempt, s.Look, s.StopAfter, s.Routine = 0, Running, 0, 0, false, false
-	if !s.Stopped {
-		s.Parked = ""
+	s.goal, s.phase, s.attempt, s.look, s.stopAfter, s.routine = 0, Running, 0, 0, false, false
+	if !s.stopped {
+		s.parked = ""
 	}
 	return s
 }
 
 // Busy reports whether a Goal or a Hold is under way.
-func (s State) Busy() bool { return s.Phase != Running || s.Hold }
+func (s State) Busy() bool { return s.phase != Running || s.hold }
 
 // Idle reports whether there is nothing to decide until a user asks for something.
 func (s State) Idle() bool {
-	return !s.Busy() && s.Trial == 0 && !s.Unsettled && !s.Flush && (s.Parked == "" || s.Stopped)
+	return !s.Busy() && s.trial == 0 && !s.unsettled && !s.flush && (s.parked == "" || s.stopped)
 }
 
 // Pauses reports whether sources read no new input and timers do not fire.
 func (s State) Pauses() bool {
-	return s.Stopped || s.Hold || s.Parked != "" || s.Flush || s.Phase == Draining || s.Phase == Cutting || s.Phase == Storing && s.StopAfter
+	return s.stopped || s.hold || s.parked != "" || s.flush || s.phase == Draining || s.phase == Cutting || s.phase == Storing && s.stopAfter
 }
 
 // Orders are what the coordinator wants of all tasks. With the zero value they just run.
@@ -127,7 +135,7 @@ type Doubt struct {
 
 // Orders returns those of a State that is stored under a revision above 0.
 func (s State) Orders(revision uint64) Orders {
-	o := Orders{Trial: s.Trial, Probation: s.Phase == Starting, Parked: s.Parked, Flush: s.Flush, Routine: s.Routine}
+	o := Orders{Trial: s.trial, Probation: s.phase == Starting, Parked: s.parked, Flush: s.flush, Routine: s.routine}
 	if s.Pauses() {
 		o.Quiesce = revision
 	}

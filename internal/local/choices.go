@@ -32,7 +32,7 @@ func parseChoices(all []string) (savepoint.Choices, error) {
 
 // unspent returns the choices that have yet to have their effect.
 func (r *run) unspent(spent []string) (savepoint.Choices, error) {
-	return parseChoices(without(r.opt.Choices, spent))
+	return parseChoices(append(without(r.opt.Choices, spent), r.again...))
 }
 
 // spend adds the run's choices to those that are spent. None is ever forgotten: a start without a flag, such as one with
@@ -42,9 +42,14 @@ func (r *run) spend(spent []string) []string { return append(spent, without(r.op
 // leftOver tells of the choices that are given and have no effect; "" if there are none.
 func (r *run) leftOver(spent []string) string {
 	var all []string
-	fresh := without(r.opt.Choices, spent)
+	fresh := append(without(r.opt.Choices, spent), r.again...)
 	for _, text := range slices.Compact(slices.Sorted(slices.Values(r.opt.Choices))) {
-		if !slices.Contains(fresh, text) {
+		source := sourceOf([]string{text})
+		switch {
+		case slices.Contains(fresh, text):
+		case source != "":
+			all = append(all, fmt.Sprintf("%s=%s was for an earlier start, and is passed over", Restore, savepoint.File(source)))
+		default:
 			times := 1 + timesIn(spent, text)
 			all = append(all, fmt.Sprintf("%s was for an earlier start, and is passed over (to apply it again, give it %d times)", text, times))
 		}

@@ -35,7 +35,8 @@ type Config struct {
 	Transport  string
 	Log        *slog.Logger
 	Health     *Handle
-	Probed     *Handle // of cli's --probes; Health may be the program's own
+	Probed     *Handle     // of cli's --probes; Health may be the program's own
+	Postmortem *Postmortem // filled if the tasks end with an error; may be nil
 	Faults     inject.Faults
 	Drain      <-chan struct{}
 	DrainLimit time.Duration
@@ -47,7 +48,7 @@ type Config struct {
 	NoOutput   bool
 	Schedule   *savepoint.Schedule
 	IfLost     string        // see LostRefuse; "": the default
-	LostAgain  []string      // the sinks that may write again after LostResume
+	LostAgain  []string      // the sinks that may write again after LostResume; none: all
 	PointEvery time.Duration // below 0: no restore points
 	DryRun     bool          // of a restore
 

@@ -27,16 +27,19 @@ type coordinator struct {
 
 // firstState reads the state from the log. For a move, choose has set the phase.
 func (r *run) firstState() lifecycle.State {
-	s := r.life
-	s.Stopped, s.Unsettled = r.drains() && r.draining() || r.opt.DryRun, r.start != nil
-	s.Hold, s.Clean, s.Outdated = r.found != r.own || r.intact, r.stopped.Drained, r.found.Format < r.own.Format
-	s.Flush = r.start != nil && r.log.Life().Start.Flush
+	log := lifecycle.Found{
+		OtherProgram: r.found != r.own || r.intact,
+		Drained:      r.stopped.Drained,
+		Outdated:     r.found.Format < r.own.Format,
+		Unsettled:    r.start != nil,
+		Flush:        r.start != nil && r.log.Life().Start.Flush,
+	}
 	// A program may differ in ways that no digest shows, so each one that resumes is on trial. The
 	// tasks of a run meet no others, so any number will do.
 	if r.resumes && r.strategy.Strategy == strategy.Backtrack {
-		s.Trial = 1
+		log.Trial = 1
 	}
-	return s
+	return r.life.Start(log).WithStopped(r.drains() && r.draining() || r.opt.DryRun)
 }
 
 // lead returns when every task is complete or the topology is drained, or why that will not be.
@@ -45,7 +48,7 @@ func (r *run) lead(ctx context.Context) (natslog.Stop, error) {
 	defer stop(nil)
 	defer routine.Start(ctx, func(ctx context.Context) { r.limitDrain(ctx, stop) })()
 
-	if r.life.Parked != "" {
+	if r.life.Parked() != "" {
 		close(r.ending)
 		id, err := r.writeParting(ctx)
 		r.drained = err == nil
@@ -103,9 +106,9 @@ func (r *run) work(ctx context.Context) error {
 }
 
 // begin sets out for a goal.
-func (r *run) begin(g lifecycle.Goal) {
+func (r *run) begin(s lifecycle.State) {
 	r.machine = lifecycle.Machine{}
-	r.enter(r.life.Begin(g))
+	r.enter(s)
 }
 
 // troubleLook is how often a savepoint looks for problems, which are no news.
@@ -123,7 +126,7 @@ func (r *run) drive(ctx context.Context) error {
 			r.enter(d.Next)
 			continue
 		}
-		if !r.life.Busy() || r.life.Phase == lifecycle.Running && r.life.Parked != "" && r.life.Stopped { // no Hold ends then
+		if !r.life.Busy() || r.life.Phase() == lifecycle.Running && r.life.Parked() != "" && r.life.Stopped() { // no Hold ends then
 			break
 		}
 		var due <-chan time.Time
@@ -137,7 +140,7 @@ func (r *run) drive(ctx context.Context) error {
 		case <-r.news:
 		case <-due:
 		case <-ctx.Done():
-			if r.life.Phase == lifecycle.Starting {
+			if r.life.Phase() == lifecycle.Starting {
 				return r.notMoved(context.Cause(ctx))
 			}
 			return context.Cause(ctx)
@@ -170,7 +173,7 @@ func (r *run) view() *lifecycle.View {
 			r.viewRescue(v)
 		}
 		// A complete topology has no state to cut, and its end must not wait for the reader.
-		if p := r.life.Phase; p != lifecycle.Cutting && p != lifecycle.Storing && r.all(complete) {
+		if p := r.life.Phase(); p != lifecycle.Cutting && p != lifecycle.Storing && r.all(complete) {
 			v.Obstacle = errEnding.Error()
 		}
 	}
@@ -195,7 +198,7 @@ func (r *run) perform(ctx context.Context, d *lifecycle.Decision) error {
 		if err == nil && r.stopped.Drained { // it stays drained only until input is read
 			r.noteStop(ctx, natslog.Stop{})
 		}
-		d.Next.Stopped = r.draining() // asked for meanwhile, so no input is read in between
+		d.Next = d.Next.WithStopped(r.draining()) // asked for meanwhile, so no input is read in between
 		return err
 	case lifecycle.Export:
 		r.saving.start()

@@ -3,9 +3,9 @@
 //
 // # One run
 //
-//  1. It starts or dials a NATS server, and opens the log (run.go).
+//  1. It starts or dials a NATS server, and opens the log (run.go). A directory is checked first (damage.go).
 //  2. It chooses what to go on from: the log as it is, or a savepoint, which is a file or what the
-//     last drain has left (move.go). The log may be another program's (takeover.go), or lost
+//     last drain has left (start.go). The log may be another program's (takeover.go), or lost
 //     while backups are there (lost.go).
 //  3. It starts an executor for each task, and drives package lifecycle (coordinator.go), which
 //     decides on probation, trial, savepoints and the drain. It keeps a restore point (point.go),

@@ -24,7 +24,7 @@ func (r *run) drain(ctx context.Context) error {
 	if err := r.lent.Drain(ctx); err != nil {
 		return err
 	}
-	r.begin(lifecycle.ToStop)
+	r.begin(r.life.Drain(lifecycle.ToStop))
 	return r.drive(ctx)
 }
 

@@ -77,8 +77,15 @@ func (r *run) onUnsaved(operator string, f unsaved.Finding) {
 }
 
 func (r *run) onNotice(level slog.Level, source, text string) {
-	r.tell(level, Event{Kind: Notice, Source: source, Err: errors.New(text)})
+	notice := errors.New(text)
+	if level >= slog.LevelWarn {
+		notice = Classify(notice, ErrWarning)
+	}
+	r.tell(level, Event{Kind: Notice, Source: source, Err: notice})
 }
+
+// ErrWarning is the class of a Notice that warns, and does not just inform.
+var ErrWarning = errors.New("warning")
 
 // tell logs an event, and reports it.
 func (r *run) tell(level slog.Level, e Event) {

@@ -3,9 +3,11 @@ package local
 import (
 	"net/http"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/cluster/history"
 	"github.com/askback/askback/internal/cluster/worker"
 	"github.com/askback/askback/internal/inspect"
 	"github.com/askback/askback/internal/metrics"
@@ -13,7 +15,18 @@ import (
 )
 
 // A Handle reaches a run from other goroutines, while it runs. The zero value is ready for use.
-type Handle struct{ run atomic.Pointer[run] }
+type Handle struct {
+	run atomic.Pointer[run]
+
+	once    sync.Once
+	history *history.Recorder // a pointer, so that askback.Health stays comparable
+}
+
+// recorder returns the history of the handle's runs. A restart within the process keeps it.
+func (h *Handle) recorder() *history.Recorder {
+	h.once.Do(func() { h.history = &history.Recorder{} })
+	return h.history
+}
 
 // Progress returns how the run stands, and whether there is one.
 func (h *Handle) Progress() (p Progress, runs bool) {
@@ -52,6 +65,7 @@ func (h *Handle) Metrics() http.Handler {
 			return metrics.Run{}
 		}
 		m := metrics.Run{Topology: r.plan.Name, Began: r.began, Ready: true, Tasks: r.reported(), Backup: r.backup()}
+		m.Log = cluster.LogUse{Bytes: r.room.used.Load(), Limit: r.room.limit.Load()}
 		for i := range m.Tasks {
 			m.Ready = m.Ready && m.Tasks[i].Healthy()
 		}

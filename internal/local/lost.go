@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/base/numeral"
+	"github.com/askback/askback/internal/checkpoint/natslog"
+	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/task"
 )
@@ -58,37 +60,38 @@ func (c *Config) ifLost() string {
 	return c.IfLost
 }
 
-// withoutLog decides what a run without a log begins from.
-func (r *run) withoutLog(ctx context.Context) error {
-	files, err := r.findBackups(ctx)
-	if err != nil {
-		return err
-	}
-	word := r.opt.ifLost()
-	switch {
-	case r.file != nil:
-		if len(files) > 0 && r.schedule().TakenAt(files[len(files)-1]).After(r.file.Created) {
-			text := fmt.Sprintf("backup %s is newer than savepoint %s", files[len(files)-1], r.opt.From)
-			if word == LostResume { // either flag may be left over
-				return fmt.Errorf("askback: topology %q has no log, and %s: leave out --from (WithSavepoint) to resume from the backup, "+
-					"or give --if-lost refuse (WithIfLost) to begin from the savepoint", r.plan.Name, text)
-			}
-			r.onNotice(slog.LevelWarn, "state", text+", which the job begins from")
+// lostWords has the meaning of each value of Config.IfLost.
+var lostWords = map[string]lifecycle.IfLost{LostRefuse: lifecycle.LostRefuse, LostResume: lifecycle.LostResume}
+
+// beginFromFile begins a job without a log from the savepoint that the user has named.
+func (r *run) beginFromFile(ctx context.Context, files []savepoint.File) error {
+	if len(files) > 0 && r.schedule().TakenAt(files[len(files)-1]).After(r.file.Created) {
+		text := fmt.Sprintf("backup %s is newer than savepoint %s", files[len(files)-1], r.opt.From)
+		if r.opt.ifLost() == LostResume { // either flag may be left over
+			return fmt.Errorf("askback: topology %q has no log, and %s: leave out --from (WithSavepoint) to resume "+
+				"from the backup, or give --if-lost refuse (WithIfLost) to begin from the savepoint", r.plan.Name, text)
 		}
-		return r.moveFromFile(ctx, nil, nil)
-	case len(files) == 0:
-	case word == LostResume:
-		return r.resumeLost(ctx, files)
-	case word == LostRefuse:
-		return fmt.Errorf("askback: topology %q has no log, but %s, up to %s: its directory may be lost, or not mounted\n"+
-			"to resume from that backup give --if-lost resume, and to begin afresh --if-lost empty (askback.WithIfLost)",
-			r.plan.Name, numeral.Plural(len(files), "backup"), files[len(files)-1])
-	default:
-		r.backups.warned = true
-		r.onNotice(slog.LevelWarn, "state", "the job starts empty, though it has backups: to restore one, stop the job, "+
-			"and start it with --from FILE (WithSavepoint) and a new --dir or name; --if-lost refuse (WithIfLost) prevents such a start; "+savepoint.OthersText(files))
+		r.onNotice(slog.LevelWarn, "state", text+", which the job begins from")
 	}
-	return r.beginEmpty(ctx)
+	return r.moveFromFile(ctx, natslog.Life{From: r.file.ID}, nil)
+}
+
+func (r *run) lostRefusal(files []savepoint.File) error {
+	return fmt.Errorf("askback: topology %q has no log, but %s, up to %s: its directory may be lost, or not mounted\n"+
+		"--if-lost resume (askback.WithIfLost) goes on from that backup: output since then is repeated, "+
+		"and input that is gone is lost; --if-lost empty begins afresh",
+		r.plan.Name, numeral.Plural(len(files), "backup"), files[len(files)-1])
+}
+
+// warnOfBackups tells the user if a job that starts empty has some.
+func (r *run) warnOfBackups(files []savepoint.File) {
+	if len(files) == 0 {
+		return
+	}
+	r.backups.warned = true
+	r.onNotice(slog.LevelWarn, "state", "the job starts empty, though it has backups: to restore one, stop the job, "+
+		"and start it with --from FILE (WithSavepoint) and a new --dir or name; "+
+		"--if-lost refuse (WithIfLost) prevents such a start; "+savepoint.OthersText(files))
 }
 
 // listWithin ends the wait for a store that hangs before Kubernetes would kill a pod that is to stop.
@@ -118,7 +121,7 @@ func (r *run) findBackups(ctx context.Context) ([]savepoint.File, error) {
 }
 
 // resumeLost begins from the newest backup, as the lost log would have gone on from that moment: choices
-// that were spent by then stay spent. Only here does LostAgain count: at an upgrade it would allow duplicates.
+// that were spent by then stay spent. It is a restore, unless LostAgain allows less.
 func (r *run) resumeLost(ctx context.Context, files []savepoint.File) (err error) {
 	if r.file, err = r.schedule().Newest(ctx, files); err != nil {
 		return fmt.Errorf("askback: topology %q has no log, and cannot resume from its newest backup: %w\n"+
@@ -126,5 +129,8 @@ func (r *run) resumeLost(ctx context.Context, files []savepoint.File) (err error
 	}
 	r.opt.From = files[len(files)-1]
 	r.onNotice(slog.LevelWarn, "state", fmt.Sprintf("the job has no log, and resumes from its newest backup, %s", r.opt.From))
-	return r.moveFromFile(ctx, slices.Clone(r.file.Spent), r.opt.LostAgain)
+	if len(r.opt.LostAgain) == 0 {
+		r.again = []string{Restore}
+	}
+	return r.moveFromFile(ctx, natslog.Life{From: r.file.ID, Spent: slices.Clone(r.file.Spent)}, r.opt.LostAgain)
 }

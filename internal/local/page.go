@@ -58,6 +58,22 @@ func (h *Handle) Explain(_ context.Context, name string, limit int) (*cluster.Ex
 	return &cluster.ExplainReply{Events: events, Lost: d.Lost, Failure: d.Record.Failure}, nil
 }
 
+// History implements web.Source.
+func (h *Handle) History(_ context.Context, name string) (*cluster.History, error) {
+	_, err := h.named(name)
+	if err != nil {
+		return nil, err
+	}
+	return h.recorder().History(), nil
+}
+
+// sample adds a sample to the history of the run's page, if it may have one.
+func (r *run) sample() {
+	if r.opt.Health != nil {
+		r.opt.Health.recorder().Add(time.Now(), r.describe())
+	}
+}
+
 func (h *Handle) named(name string) (*run, error) {
 	if r := h.run.Load(); r != nil && r.plan.Name == name {
 		return r, nil

@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -67,7 +68,9 @@ func TestPageCountsValues(t *testing.T) {
 	until("?tab=state", "state-count-count", func(cells []string) bool { return cells[0] == "7" })
 	run.Kill(msgid.Alias{Operator: "numbers"})
 	run.Kill(msgid.Alias{Operator: "count", Index: 1})
-	until("", "operator-numbers", func(cells []string) bool { return slices.Equal(cells[1:5], []string{"0/s", "0", "3,000", "1"}) })
+	until("", "operator-numbers", func(cells []string) bool { // it reads on, and its filter passes nothing
+		return cells[1] != "0/s" && strings.HasSuffix(cells[1], "/s") && slices.Equal(cells[2:5], []string{"0", "3,000", "1"})
+	})
 	until("", "operator-count", func(cells []string) bool { return cells[1] == "0/s" && cells[2] == "3,000" && cells[4] == "1" })
 	if stop(); !errors.Is(<-ended, context.Canceled) {
 		t.Error("the run has ended by itself")

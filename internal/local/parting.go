@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"strings"
 
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/checkpoint"
@@ -65,7 +65,7 @@ func (r *run) rest(ctx context.Context, stop natslog.Stop) {
 	if !r.keeps() {
 		return
 	}
-	if r.log.Life().Start != nil && r.all(hasSnapshot) && (stop.Drained || !r.life.Flush) {
+	if r.log.Life().Start != nil && r.all(hasSnapshot) && (stop.Drained || !r.life.Flush()) {
 		if synced, _ := r.sync(); synced {
 			r.forgetStart(ctx)
 		}
@@ -83,12 +83,12 @@ func (r *run) rest(ctx context.Context, stop natslog.Stop) {
 func (r *run) fail(ctx context.Context, err error) error {
 	switch {
 	case !r.keeps() || !r.failed.Load() || errors.Is(err, checkpoint.ErrFenced):
-	case (r.intact || r.life.Trial != 0 && r.stopped.Parting != "" && !r.opt.Park) && r.stuck == nil:
+	case (r.intact || r.life.Trial() != 0 && r.stopped.Parting != "" && !r.opt.Park) && r.stuck == nil:
 		if unnoted := r.log.NoteStop(ctx, r.stopped); unnoted != nil {
 			return fmt.Errorf("%w\ncannot note that the log is still drained: %v", err, unnoted)
 		}
-	case r.life.Phase != lifecycle.Starting && strings.Contains(err.Error(), WriteAgain):
-		return fmt.Errorf("%w\nthis log is not drained, so %s", err, againElsewhere)
+	case r.life.Phase() != lifecycle.Starting && failure.CauseOf(err) == failure.OutputDiffers:
+		return failure.WithRemedy(err, "this log is not drained, so "+againElsewhere)
 	}
 	return err
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint/logfile"
 	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/connector/localrun"
+	"github.com/askback/askback/internal/jobdir/inventory"
 	"github.com/askback/askback/internal/replay"
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/internal/stored/rules"
@@ -139,7 +140,9 @@ func (r *run) openRecord(ctx context.Context) (log *natslog.Log, err error) {
 		if _, err := os.Stat(c.Dir); err != nil { // the server would make it
 			return nil, fmt.Errorf("askback: the log of the run: %w", err)
 		}
-		if r.server, err = embed.Start(embed.Options{Dir: c.Dir, SyncInterval: syncInterval}); err != nil {
+		guard := inventory.New(inventory.Options{})
+		r.server, err = embed.Start(embed.Options{Dir: c.Dir, SyncInterval: syncInterval, Inventory: guard})
+		if err != nil {
 			return nil, err
 		}
 		dial.InProcess = r.server.InProcess()
@@ -150,6 +153,9 @@ func (r *run) openRecord(ctx context.Context) (log *natslog.Log, err error) {
 	log, err = natslog.Open(ctx, r.nats.Control(), natslog.Options{Domain: c.Domain, Prefix: c.Prefix, Topology: p.Name, Plan: p.Version, PlanOf: planOf(p), Attach: true})
 	if errors.Is(err, checkpoint.ErrGone) {
 		err = fmt.Errorf("askback: there is no log of topology %q in %s%s: only a run with a directory, or one that keeps its log on a server, leaves one", p.Name, c.Dir, natscheck.Redact(c.Server))
+	}
+	if err == nil && log.Life().Damage != "" {
+		err = fmt.Errorf("askback: %w: %s", checkpoint.ErrDamaged, log.Life().Damage)
 	}
 	return log, err
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/cluster/history"
 	"github.com/askback/askback/internal/cluster/worker"
 	"github.com/askback/askback/internal/executor"
 	"github.com/askback/askback/internal/savepoint"
@@ -71,7 +72,7 @@ func (r *run) report() *Report {
 	return rep
 }
 
-// watch reports progress, ten times a second, and logs problems, once a second.
+// watch reports progress, ten times a second, logs problems, once a second, and samples the history.
 func (r *run) watch(ctx context.Context) {
 	perSecond := 10
 	if r.opt.OnProgress == nil { // each tick wakes an idle process
@@ -89,6 +90,9 @@ func (r *run) watch(ctx context.Context) {
 		if n%perSecond == 0 {
 			r.measureRoom()
 			known = r.logProblems(known)
+		}
+		if n%(perSecond*int(history.Interval/time.Second)) == 0 {
+			r.sample()
 		}
 		if r.opt.OnProgress != nil {
 			r.opt.OnProgress(r.progress())

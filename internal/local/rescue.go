@@ -33,14 +33,14 @@ var ErrSaved = errors.New("the state is saved")
 // parks reports whether a savepoint may go around operators. Frames with other fields than this
 // program's would be described wrongly.
 func (r *run) parks() bool {
-	return r.strategy.Strategy == strategy.Backtrack && !r.life.Outdated && !r.doubt().Reshaped
+	return r.strategy.Strategy == strategy.Backtrack && !r.life.Outdated() && !r.doubt().Reshaped
 }
 
 // parkAll returns the first state of a run that only saves the state of its log.
 func (r *run) parkAll(s lifecycle.State) lifecycle.State {
-	if r.opt.Park && s.Stopped && r.resumes && !r.stopped.Drained && !s.Outdated && r.parks() {
+	if r.opt.Park && s.Stopped() && r.resumes && !r.stopped.Drained && !s.Outdated() && r.parks() {
 		for _, op := range r.plan.Operators {
-			s.Parked = s.Parked.With(op.Name)
+			s = s.Park(op.Name)
 		}
 	}
 	return s
@@ -49,9 +49,9 @@ func (r *run) parkAll(s lifecycle.State) lifecycle.State {
 // rescuable reports whether a run that ends with an error can leave a savepoint, and has none.
 func (r *run) rescuable(err error) bool {
 	switch {
-	case !r.keeps() || !r.parks() || r.life.Phase == lifecycle.Starting || r.intact || r.opt.Park:
+	case !r.keeps() || !r.parks() || r.life.Phase() == lifecycle.Starting || r.intact || r.opt.Park:
 		return false
-	case r.life.Trial != 0 && (r.found != r.own || r.stopped.Parting != ""): // the log stays the earlier program's
+	case r.life.Trial() != 0 && (r.found != r.own || r.stopped.Parting != ""): // the log stays the earlier program's
 		return false
 	case !r.failed.Load():
 		return errors.Is(err, ErrNotDrained)
@@ -74,8 +74,7 @@ func (r *run) saveAround(ctx context.Context) natslog.Stop {
 	r.mu.Lock()
 	r.rescuing = true
 	r.mu.Unlock()
-	r.life.Stopped = true
-	r.enter(r.life.Abandon("", false).Next)
+	r.enter(r.life.WithStopped(true).Abandon("", false).Next)
 	id, err := r.writeParting(ctx)
 	if err != nil {
 		text := fmt.Sprintf("the run has left no savepoint (%s); its log has all state", status.OneLine(err))
@@ -95,7 +94,7 @@ func (r *run) viewRescue(v *lifecycle.View) {
 		switch t := &v.Tasks[n]; {
 		case t.State == status.Failed && (r.revived[n] || !t.Parkable):
 			v.Obstacle = t.Error
-		case t.State == status.Failed && r.life.Parked.Has(t.Alias.Operator):
+		case t.State == status.Failed && r.life.Parked().Has(t.Alias.Operator):
 			r.revived[n], t.State = true, status.Restarting
 			r.revive(n)
 		case r.tasks[n].Calling().For >= time.Second:

@@ -4,10 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
-	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/checkpoint"
-	"github.com/askback/askback/internal/lifecycle"
+	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/task"
 )
@@ -25,12 +24,6 @@ func (r *run) restore(ctx context.Context) error {
 	}
 	life := r.log.Life()
 	p := life.Point
-	switch {
-	case !r.drains():
-		return r.canSave()
-	case p == nil:
-		return fmt.Errorf("askback: topology %q has no restore point: leave out %s, or give it together with --from SAVEPOINT and a new --dir", r.plan.Name, Restore)
-	}
 	own, err := r.unspent(life.Spent)
 	if err != nil {
 		return err
@@ -58,27 +51,12 @@ func (r *run) restore(ctx context.Context) error {
 	return r.beginMove(ctx, life, p.ID, blocks, was, choices, changes, p.String()+": "+savepoint.Repeats)
 }
 
-// wayOut returns the remedy for a log that cannot go on; "" if there is no restore point.
-func (r *run) wayOut() string {
-	if !r.keeps() || r.log.Life().Point == nil {
-		return ""
+// restoreFlag returns what the user must add for a restore.
+func (r *run) restoreFlag(life natslog.Life) string {
+	flag := Restore + " (askback.WithRestore)"
+	times := timesIn(life.Spent, Restore) + 1
+	if times > 1 && !slices.Contains(life.Lapsed, Restore) { // it was left on the command line
+		flag += fmt.Sprintf(", given %d times,", times)
 	}
-	life, flag := r.log.Life(), Restore+" (askback.WithRestore)"
-	if n := timesIn(life.Spent, Restore); n > 0 {
-		flag += fmt.Sprintf(", given %d times,", n+1)
-	}
-	return fmt.Sprintf("\nif the input or the program that the log needs is gone, %s goes on from %v; "+
-		"--restore-dry-run prints what that loses and repeats", flag, life.Point)
-}
-
-// outcome returns the error of a run whose tasks have ended.
-func (r *run) outcome(err error) error {
-	switch {
-	case errors.Is(err, errDryRun):
-		return nil
-	case err == nil || !r.failed.Load() || r.life.Phase == lifecycle.Starting || r.wayOut() == "",
-		errors.As(err, new(*bolt.TupleError)), errors.Is(err, checkpoint.ErrFenced):
-		return err
-	}
-	return fmt.Errorf("%w%s", err, r.wayOut())
+	return flag
 }

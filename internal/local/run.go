@@ -23,6 +23,7 @@ import (
 	"github.com/askback/askback/internal/executor"
 	"github.com/askback/askback/internal/executor/inject"
 	"github.com/askback/askback/internal/inspect"
+	"github.com/askback/askback/internal/jobdir/inventory"
 	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/recovery/strategies"
 	"github.com/askback/askback/internal/savepoint"
@@ -59,7 +60,7 @@ func Run(ctx context.Context, t topology.Topology, c *Config) (*Report, error) {
 	for _, warning := range r.plan.Warnings() {
 		r.onNotice(slog.LevelWarn, "plan", warning)
 	}
-	err = r.outcome(r.run(ctx))
+	err = r.outcome(ctx, r.run(ctx))
 	report := r.report()
 	return report, errors.Join(err, r.close())
 }
@@ -116,6 +117,9 @@ type run struct {
 	room    room    // see large.go
 	backups backups // see schedule.go
 
+	damage  inventory.Findings // that the start has accepted; see damage.go
+	audited string             // the damage that the start has found in a log on the user's server; see audit.go
+
 	coordinator
 	points points
 	rescue
@@ -130,6 +134,7 @@ type run struct {
 	stopped     natslog.Stop        // how the last run has ended
 	intact      bool                // the log is resumed, and stopped.Parting still has its state
 	start       *savepoint.Start    // of tasks without a snapshot; nil: they begin empty
+	again       []string            // spent choices that count once more; see lapsed.go
 	keep        []string            // see task.Config.Keep
 	changes     savepoint.Changes   // what becomes of the state that moves
 	snapshotted chan struct{}       // closed when no task needs start any more
@@ -157,7 +162,8 @@ func (r *run) open(ctx context.Context) (err error) {
 	if r.opt.Server == "" {
 		r.server, err = embed.Start(embed.Options{
 			Dir: r.opt.Dir, SyncAlways: r.opt.Durability == power, SyncInterval: syncInterval, MaxPayload: r.opt.MaxPayload,
-			OnStore: r.onStore,
+			OnStore:   r.onStore,
+			Inventory: inventory.New(inventory.Options{Always: r.opt.Durability == power, Accept: r.onDamage}),
 		})
 		if err != nil {
 			return err
@@ -186,7 +192,7 @@ func (r *run) open(ctx context.Context) (err error) {
 	opt.Domain, opt.Probe, opt.AnyPlan = r.opt.Domain, true, true
 	opt.PlanOf, opt.Layout, opt.Program = planOf(r.plan), r.plan.Layout(), r.program()
 	if r.server != nil {
-		opt.SyncInterval = syncInterval
+		opt.SyncInterval, opt.OnMetadata = syncInterval, r.server.UpdateInventory
 	}
 	if r.shared() {
 		if err := r.deleteLog(ctx); err != nil {
@@ -197,6 +203,12 @@ func (r *run) open(ctx context.Context) (err error) {
 	if err == nil {
 		r.log = log
 		r.findRoom(ctx)
+		err = r.noteDamage(ctx)
+	}
+	if err == nil {
+		err = r.auditAtStart(ctx)
+	}
+	if err == nil {
 		err = r.nameHistory(ctx)
 	}
 	if err == nil {
@@ -302,6 +314,10 @@ func (r *run) run(ctx context.Context) error {
 		start(n)
 	}
 	group.Go(func() { r.watch(ctx) })
+	if r.audits() {
+		log := r.log
+		group.Go(func() { r.keepAuditing(ctx, log) })
+	}
 	if r.chaos != nil {
 		group.Go(func() { r.chaos.Loop(ctx, control{r}) })
 	}
@@ -320,6 +336,7 @@ func (r *run) run(ctx context.Context) error {
 	}
 	if err == nil {
 		r.rest(context.WithoutCancel(ctx), stopped)
+		r.auditAtEnd(context.WithoutCancel(ctx))
 		return nil
 	}
 	if stopped.Parting != "" {
@@ -350,7 +367,8 @@ func (r *run) options(t *topology.Task) executor.Options {
 		OnRecovery: r.onRecovery,
 	}
 	o.Config.Keep = r.keep
-	o.Config.Skips = func() []string { return r.opt.Skips }
+	skips := r.skips()
+	o.Config.Skips = func() []string { return skips }
 	o.Config.OnAgain = func(text string) { r.onNotice(slog.LevelWarn, "output", text) }
 	o.Config.OnGone = func(text string) { r.onNotice(slog.LevelWarn, "input", text) }
 	o.Config.OnWarning = func(step, text string) { r.onNotice(slog.LevelWarn, step, text) }

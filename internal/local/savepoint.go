@@ -156,13 +156,12 @@ func (r *run) export(ctx context.Context, x executor.Export, routine bool) error
 		}
 	}
 	r.saving = e
-	r.begin(lifecycle.ToSave)
-	r.life.Routine = routine // it counts from the drain on
+	r.begin(r.life.Save(lifecycle.Saving{Routine: routine}))
 	err := r.drive(ctx)
 	if r.saving = nil; err != nil {
 		next := r.life.Abandon(err.Error(), false).Next
-		if broken(err) && r.life.Parked != "" { // or a call that hangs would begin again before the next attempt
-			next.Parked, r.unpark = r.life.Parked, time.After(2*attempts.Max)
+		if broken(err) && r.life.Parked() != "" { // or a call that hangs would begin again before the next attempt
+			next, r.unpark = next.Park(r.life.Parked().Names()...), time.After(2*attempts.Max)
 		}
 		r.enter(next)
 	}
@@ -178,7 +177,7 @@ func (r *run) notSaved(d lifecycle.Decision) error {
 		return errors.New(d.Why)
 	case d.After == 0:
 		return errEnding
-	case r.life.Phase == lifecycle.Preparing:
+	case r.life.Phase() == lifecycle.Preparing:
 		return Classify(errors.New(d.Why), executor.ErrNotRunning)
 	}
 	return fmt.Errorf("topology %q is not drained after %v, and goes on%s", r.plan.Name, time.Duration(d.After)*time.Millisecond, r.moving())

@@ -37,7 +37,7 @@ func (r *run) nameHistory(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	begun := len(logged) > 0 || life.Instance != ""
+	begun := len(logged) > 0 || life.Instance != "" || life.Damage != ""
 	if b.history = life.History; !begun || b.history == "" {
 		b.history = savepoint.NewHistory(newID(), time.Now())
 	}
@@ -120,6 +120,9 @@ func (r *run) backUp(ctx context.Context) {
 	}
 	if r.opt.ifLost() != "" { // until this history has a backup, a lost log would go back to the one before
 		last = own
+	}
+	if r.opt.ifLost() != "" && last.Before(r.log.Life().Moved) { // an earlier program's may not fit this one
+		last = time.Time{}
 	}
 	if retry.Sleep(ctx, time.Until(last.Add(s.Every))) != nil {
 		return

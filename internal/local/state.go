@@ -72,9 +72,8 @@ func (r *run) askToPark(e *executor.Executor) bool {
 // comes meanwhile. The operators stay parked for it, and for nothing else that the coordinator does.
 func (r *run) holdParked(ctx context.Context, q *request) *request {
 	for limit := time.After(longestInspection); q != nil && q.park != "" && r.parks(); {
-		if next := r.life; !next.Parked.Has(q.park) {
-			next.Parked = next.Parked.With(q.park)
-			r.enter(next)
+		if !r.life.Parked().Has(q.park) {
+			r.enter(r.life.Park(q.park))
 		}
 		q = nil
 		select {

@@ -67,7 +67,7 @@ func (r *run) tellWriters(ctx context.Context) error {
 		return err
 	}
 	choices.Keep = nil // it needs no savepoint
-	unsaved := (len(logged) > 0 || life.Instance != "") && stop.Parting == "" && !stop.Complete
+	unsaved := (len(logged) > 0 || life.Instance != "") && stop.Parting == "" && !stop.Complete && life.Damage == ""
 	w.Needed = unsaved && (w.Last != w.Own || !choices.IsZero()) && !choices.Restore && r.drains()
 	return r.opt.OnWriters(w)
 }
@@ -173,7 +173,7 @@ func (r *run) doubt() lifecycle.Doubt {
 	}
 	return lifecycle.Doubt{
 		Remedy:   "nothing is lost: " + earlier + " with --drain (askback.WithDrain), and then this one",
-		Certain:  r.found.Program != "" && r.own.Program != "" && r.found.Program != r.own.Program,
+		Certain:  otherProgram(r.found.Program, r.own.Program),
 		Reshaped: r.found.Layout != r.own.Layout && r.found.Layout != 0 && r.strategy.Retains,
 	}
 }

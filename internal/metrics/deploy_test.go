@@ -143,6 +143,7 @@ func TestPromtool(t *testing.T) {
 		{"check", "config", deploy + "/prometheus/prometheus.yml"}, // and the rules that it names
 		{"check", "rules", dashboard},
 		{"test", "rules", deploy + "/prometheus/alerts_test.yml"},
+		{"test", "rules", deploy + "/prometheus/alerts_pod_test.yml"},
 	} {
 		if out, err := exec.Command(promtool, args...).CombinedOutput(); err != nil {
 			t.Errorf("promtool %s: %v\n%s", strings.Join(args, " "), err, out)

@@ -17,15 +17,17 @@ type Run struct {
 	Ready    bool
 	Tasks    []status.Task
 	Backup   cluster.Backup
+	Log      cluster.LogUse // zero: unknown
 }
 
 // Local returns the metrics of a local run. The label worker of its tasks is empty.
 func Local(state func() Run) prometheus.Collector {
 	var counts taskCollector
-	return collector{[]describer{processes, tasks, standbys, backups}, func(to chan<- prometheus.Metric) {
+	return collector{[]describer{processes, tasks, standbys, taskLogs, backups}, func(to chan<- prometheus.Metric) {
 		r := state()
 		process{r.Ready, nil}.collect(to)
 		backups.collect(to, backup{r.Backup, r.Began}, r.Topology)
+		taskLogs.collect(to, r.Log, r.Topology)
 		p := taskProcess{topology: r.Topology, instance: r.Began.String(), pid: os.Getpid(), reported: r.Tasks}
 		var kept []status.Standby
 		for i := range r.Tasks {

@@ -17,7 +17,7 @@ type Cluster struct {
 
 // Nimbus returns the metrics of a nimbus. The leading one has those of the topologies; supervisors have those of tasks.
 func Nimbus(state func() Cluster) prometheus.Collector {
-	return collector{[]describer{processes, connections, nimbuses, clusters, topologies, backups}, func(to chan<- prometheus.Metric) {
+	return collector{[]describer{processes, connections, nimbuses, clusters, topologies, taskLogs, backups}, func(to chan<- prometheus.Metric) {
 		state().collect(to)
 	}}
 }
@@ -67,10 +67,6 @@ var topologies = newSet([]string{"topology"},
 			}
 		}),
 	is("askback_topology_short", "1 while the cluster has no room for all tasks of the topology.", func(t topology) bool { return t.Shortage != "" }),
-	optional("askback_topology_log_bytes", "Size of the task log in the store of the NATS servers.",
-		func(t topology) (int64, bool) { return t.Log.Bytes, t.Log != (cluster.LogUse{}) }),
-	optional("askback_topology_log_limit_bytes", "Room of the task log; left out if it has no limit.",
-		func(t topology) (int64, bool) { return t.Log.Limit, t.Log.Limit > 0 }),
 )
 
 func (c Cluster) collect(to chan<- prometheus.Metric) {
@@ -92,6 +88,7 @@ func (c Cluster) collect(to chan<- prometheus.Metric) {
 	for i := range c.List.Topologies {
 		t := &c.List.Topologies[i]
 		topologies.collect(to, topology{t, running[t.Instance]}, t.Name)
+		taskLogs.collect(to, t.Log, t.Name)
 		if t.Status != cluster.Completed {
 			backups.collect(to, backup{t.Backup, t.Submitted}, t.Name)
 		}

@@ -77,12 +77,14 @@ func tables() string {
 		nimbuses.table("Nimbus", "Each nimbus has it.") +
 		clusters.table("The cluster", "The leading nimbus has them.") +
 		topologies.table("Topologies", "The leading nimbus has them.") +
+		taskLogs.table("Task logs", "The leading nimbus has them, and local runs with an embedded server. "+
+			"There the size is that of the whole store, and the room is that plus the free disk.") +
 		backups.table("Backups", "The leading nimbus has them, and local runs for the savepoints of their schedule.")
 }
 
 // docs/metrics.md lists the metrics of the code. "go test ./internal/metrics -update" writes it.
 func TestPage(t *testing.T) {
-	want := fmt.Sprintf(head, len(tasks.metrics)+10+len(activity.Bounds)+2, len(workers.metrics), len(topologies.metrics)+11) + tables()
+	want := fmt.Sprintf(head, len(tasks.metrics)+10+len(activity.Bounds)+2, len(workers.metrics), len(topologies.metrics)+len(taskLogs.metrics)+11) + tables()
 	if *update {
 		if err := os.WriteFile(page, []byte(want), 0o644); err != nil {
 			t.Fatal(err)

@@ -66,7 +66,7 @@ func ofHeartbeat(m metric[*cluster.WorkerStatus]) metric[*cluster.WorkerStatus] 
 // Dev returns the metrics of a process that is nimbus and supervisor. Its readiness and its connection are those of nimbus.
 func Dev(cluster func() Cluster, host func() Host) prometheus.Collector {
 	var counts taskCollector
-	sets := []describer{processes, connections, nimbuses, clusters, topologies, backups, hosts, workers, tasks, standbys}
+	sets := []describer{processes, connections, nimbuses, clusters, topologies, taskLogs, backups, hosts, workers, tasks, standbys}
 	return collector{sets, func(to chan<- prometheus.Metric) {
 		cluster().collect(to)
 		host().collect(to, &counts)

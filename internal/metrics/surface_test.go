@@ -17,7 +17,7 @@ func TestSurface(t *testing.T) {
 	for _, s := range []interface {
 		lines() map[*prometheus.Desc]string
 	}{
-		processes, connections, tasks, standbys, channels, workers, servers, hosts, nimbuses, clusters, topologies, backups,
+		processes, connections, tasks, standbys, channels, workers, servers, hosts, nimbuses, clusters, topologies, taskLogs, backups,
 	} {
 		maps.Copy(known, s.lines())
 	}

@@ -131,6 +131,15 @@ var tasks = newSet([]string{"topology", "operator", "task", "worker"},
 		func(t *status.Task) int64 { return t.StateStoredBytes }),
 	is("askback_task_state_on_disk", "1 if its keyed state is on disk.",
 		func(t *status.Task) bool { return t.StateOnDisk }),
+	metric[*status.Task]{
+		name: "askback_task_source_records_total", kind: prometheus.CounterValue,
+		help: "Records that a source has read, repeated ones included; left out until the first one.",
+		of: func(t *status.Task, emit emit) {
+			if t.ProcessReadRecords > 0 {
+				emit(float64(t.ProcessReadRecords))
+			}
+		},
+	},
 	optional("askback_task_source_done", "How much of its input a spout has emitted, in its own unit; left out for bolts.",
 		func(t *status.Task) (int64, bool) { return t.Done, t.Done > 0 || t.Total > 0 }),
 	some("askback_task_source_lag", "How far a spout is behind what has been written to an input without an end, in its own unit, such as messages; left out if it does not know.", "",

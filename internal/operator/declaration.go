@@ -14,6 +14,7 @@ type Declaration struct {
 	Output   *Type
 	Make     func(Host) *Part
 	Problems []string // why it is rejected
+	Internal bool     // it serves a step that the program has declared
 
 	Kind      meaning.Kind // "": it keeps no state
 	Rows      string       // see meaning.Step

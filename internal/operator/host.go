@@ -100,7 +100,7 @@ func (h Host) Output(i int) Push {
 		all = all.keyed(h.x, key)
 	}
 	if h.step == h.x.steps[0] { // a source has no port, and the function of a key may panic
-		return h.skippable(all, o.Type)
+		return h.x.asking(h.skippable(all, o.Type))
 	}
 	return all
 }
@@ -111,7 +111,12 @@ func (h Host) IsRead(i int) bool {
 }
 
 // Context returns that of the running call.
-func (h Host) Context() context.Context { return h.x.ctx }
+func (h Host) Context() context.Context {
+	if h.step.Part == nil || h.step.Writer == nil {
+		return h.x.ctx
+	}
+	return h.step.calls.of(h.x.ctx, h.step.Name)
+}
 
 // Rules returns those of the task's log, from Prepare on.
 func (h Host) Rules() rules.Rules { return h.x.rules }

@@ -29,6 +29,7 @@ type Instance struct {
 	written  uint64 // see Written
 	withheld *bool  // see Withhold
 	landing  bool   // see Host.Landing
+	gates
 
 	semantics string // of an operator of package topology
 
@@ -99,6 +100,7 @@ type step struct {
 	muted  *muted          // nil unless it is such a sink
 	left   [][]byte        // for its Carrier, during Import
 	guard  *guard          // nil unless it applies its policy in place
+	calls  sinkContext
 
 	unknown []string // the tables that were exported with entries without a home
 	known   []string // and those with entries that have one

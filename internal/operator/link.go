@@ -6,6 +6,7 @@ import (
 
 	"github.com/askback/askback/internal/codec/lane"
 	"github.com/askback/askback/internal/savepoint"
+	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/tuple"
 )
 
@@ -47,6 +48,24 @@ func (x *Instance) Fused() (all []Call) {
 		}
 	}
 	return all
+}
+
+// Passing returns the steps that emit their values unchanged.
+func (x *Instance) Passing() (all []*Step) {
+	for _, s := range x.steps {
+		if s.Passes {
+			all = append(all, s.Step)
+		}
+	}
+	return all
+}
+
+// Judge returns Keeps for tuples with these fields. It keeps one that it cannot read: its reader reports that.
+func (s *Step) Judge(f *tuple.Fields) func(tuple.Tuple) bool {
+	kept := false
+	judge := Push{At: func(v Ref) { kept = s.Keeps(v) }}
+	take, unfit := s.Ports[0].Type.take(f, judge, &Instance{rules: rules.Latest}, false)
+	return func(t tuple.Tuple) bool { return unfit != nil || take(t) != nil || kept }
 }
 
 // An Entrance takes a tuple in flight, and the key that its value last had. It is used within Import,

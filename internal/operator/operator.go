@@ -36,6 +36,10 @@ type Step struct {
 
 	Source any // the stream.Source, if the step is one
 	Sink   bool
+	Plain  bool // the sink has no state, and a value has had its effect when the call returns
+
+	Passes bool           // it emits its values unchanged, all or some
+	Keeps  func(Ref) bool // the function of a filter, if it may be called outside its step; else nil
 
 	Ticks     bool
 	Clocked   bool // it goes by processing time

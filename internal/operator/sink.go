@@ -89,6 +89,9 @@ func (x *Instance) Written() uint64 { return x.written }
 
 // Muted is called for each value of a sink, and reports whether that must not be run.
 func (h Host) Muted() bool {
+	if h.step.Plain && h.x.omitted() || h.x.gate != nil && !h.x.gate() {
+		return true
+	}
 	if h.x.written++; h.x.withheld != nil {
 		*h.x.withheld = true
 		return true

@@ -3,9 +3,9 @@ package operator
 import (
 	"context"
 	"encoding/binary"
-	"errors"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/msgid"
@@ -39,7 +39,7 @@ func (s snapshotting) Snapshot() ([]byte, error) {
 }
 
 // ErrSnapshot occurs when a step cannot read its part of a snapshot.
-var ErrSnapshot = errors.New("stream: the snapshot was made of other steps")
+var ErrSnapshot = failure.New(failure.ProgramDiffers, "stream: the snapshot was made of other steps")
 
 // Restore implements bolt.Snapshotter.
 func (s snapshotting) Restore(data []byte) error {

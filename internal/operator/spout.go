@@ -24,7 +24,12 @@ type Reading struct {
 	}
 	Read   func(ctx context.Context) error                      // passes the next values to the steps
 	Reject func(id string, raw []byte, cause error) (dead bool) // see reading.Steps
+
+	Records uint64 // that Read has passed to the steps
 }
+
+// Records returns how many records the operator's source has read in this incarnation.
+func (x *Instance) Records() uint64 { return x.steps[0].Reading.Records }
 
 // A reader is a source and the steps that are fused with it, as a spout.
 type reader struct {

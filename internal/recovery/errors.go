@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/msgid"
 )
 
@@ -23,6 +24,9 @@ func (e *DivergedError) Error() string {
 		op, among(e.Steps), e.ID.Channel.Source, e.ID, e.Got, e.Want, declareIt, sameZone)
 }
 
+// FailureCause implements failure.Causer.
+func (e *DivergedError) FailureCause() failure.Cause { return failure.ProgramDiffers }
+
 // A ReplayError occurs when an operator, consuming recorded input again, requests other determinants than those recorded.
 type ReplayError struct {
 	Alias msgid.Alias
@@ -39,6 +43,9 @@ func (e *ReplayError) Error() string {
 	return fmt.Sprintf("operator %q is not deterministic%s: while %v repeated its recorded order, %s; repair it, or %s",
 		e.Operator(), among(e.Steps), e.Alias, e.What, declareIt)
 }
+
+// FailureCause implements failure.Causer.
+func (e *ReplayError) FailureCause() failure.Cause { return failure.ProgramDiffers }
 
 const declareIt = "declare the operator Nondeterministic (in package stream: call Nondeterministic on the step's stream, or ask the outside with Lookup)"
 
@@ -70,6 +77,9 @@ func (e *WentBackError) Error() string {
 	return fmt.Sprintf("the log of %v is too old: restored at %v#%d, acknowledged as stable up to #%d; bring back the newest log, or start the topology over with a new one",
 		e.Channel.Target, e.Channel, e.Restored, e.Stable)
 }
+
+// FailureCause implements failure.Causer.
+func (e *WentBackError) FailureCause() failure.Cause { return failure.Damaged }
 
 // A RollbackError occurs when a task has to begin again from a checkpoint that all tasks go back to. The task is not at
 // fault, so its supervisor restarts it at once. A Stale one is cured by reading the decision again, or, if the

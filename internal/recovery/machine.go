@@ -172,6 +172,8 @@ type Status struct {
 
 	// Unconsumed has, while the task is parked, the frames that wait on each input.
 	Unconsumed [][]channel.Frame
+	// Seen has, while the task is parked, the last item of each output that its target has or needs.
+	Seen []msgid.Seq
 	// Holders has, for each output, the incarnation of the parked target on whose word alone its
 	// frames count as saved, or 0. It is nil if no target is parked.
 	Holders []msgid.Incarnation

@@ -26,6 +26,7 @@ const (
 	Added     Action = "added"
 	Removed   Action = "removed" // a step that had no state worth a word
 	Dropped   Action = "dropped"
+	Dormant   Action = "dormant" // the step is gone, and its state is kept
 	Renamed   Action = "renamed"
 	Rescaled  Action = "rescaled"
 	Converted Action = "converted"
@@ -62,6 +63,9 @@ const computedAnew = "it is computed anew from its tables"
 // Plain reports whether all state is simply kept.
 func (all Changes) Plain() bool {
 	return !slices.ContainsFunc(all, func(c Change) bool {
+		if c.Action == Dormant {
+			return !strings.HasPrefix(c.Detail, stillDormant)
+		}
 		return (c.Action != Kept || c.Detail != "" && c.Detail != computedAnew) && !strings.HasPrefix(c.Detail, inputEnded)
 	})
 }

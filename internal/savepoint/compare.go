@@ -24,11 +24,6 @@ func Compare(was *Manifest, now []Declared, choices Choices) Changes {
 	return c.all
 }
 
-// Refusals returns those of Compare that some of the steps that were already show.
-func Refusals(some *Manifest, now []Declared, choices Choices) error {
-	return CompareSome(some, now, choices).Err()
-}
-
 // CompareSome is Compare for some of the steps that were.
 func CompareSome(some *Manifest, now []Declared, choices Choices) Changes {
 	c := &comparison{now: now, Choices: choices}
@@ -45,6 +40,10 @@ type comparison struct {
 	used    map[string]bool // the texts of Drop that name something, and "step." if that is not known for its parts
 
 	converts map[string]bool // the new steps with a stream.Convert that applies
+	dormant  []string        // the old steps whose state stays without a step
+
+	// Texts of Drop: those that name what is new in a step, and what is gone with nothing new in its place.
+	additions, gone []string
 }
 
 func (c *comparison) walk(was *Manifest) {
@@ -57,6 +56,9 @@ func (c *comparison) walk(was *Manifest) {
 			continue
 		}
 		c.matched[heir.Name] = true
+		if old.Staleness() != "" {
+			c.note(heir.Name, Warning, "%s", old.Staleness())
+		}
 		c.compare(old, heir)
 	}
 }
@@ -106,26 +108,8 @@ func (c *comparison) unclaimed(old *Step) {
 	case !old.holdsValues():
 		c.note(old.Name, Removed, "%s", leaves)
 	default:
-		c.used[old.Name+"."] = true
-		c.note(old.Name, Refused, "no step takes its state: %sgive the state up with --drop-state %s", c.suggest(old), strings.TrimSuffix(old.Name+"; "+leaves, "; "))
+		c.leftOver(old, leaves)
 	}
-}
-
-// suggest returns the flags that give some state to a new step of the same kind.
-func (c *comparison) suggest(old *Step) string {
-	var flags []string
-	for _, s := range c.now {
-		if s.Connector != old.Connector && s.Connector != "" && old.Connector != "" {
-			continue
-		}
-		if c.was != nil && c.was.Step(c.Was(s.Name)) == nil && s.Role == old.Role && s.Settings.Kind == old.Settings.Kind && (s.Unseen || s.holdsValues()) {
-			flags = append(flags, "--rename-state "+old.Name+"="+s.Name)
-		}
-	}
-	if len(flags) == 0 {
-		return ""
-	}
-	return "if the step has a new name, say " + strings.Join(flags, " or ") + "; or "
 }
 
 // uncombined notes a step that has combined values, and has no successor.

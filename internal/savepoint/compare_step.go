@@ -60,6 +60,7 @@ func (c *comparison) compare(old *Step, s *Declared) {
 			c.note(s.Name, Added, "%s, which begins empty", t.title())
 		}
 	}
+	c.noteNewStates(old, s)
 	if c.all[first:].Err() == nil {
 		c.compareMeaning(old, s)
 	}
@@ -67,7 +68,7 @@ func (c *comparison) compare(old *Step, s *Declared) {
 		c.note(s.Name, Dropped, "its event time, which begins anew: a window that it has closed can be emitted again")
 	}
 	told := slices.ContainsFunc(c.all[first:], func(ch Change) bool {
-		return ch.Action != Added && ch.Action != Dropped && ch.Action != Removed && ch.Action != Warning
+		return ch.Action != Added && ch.Action != Dropped && ch.Action != Dormant && ch.Action != Removed && ch.Action != Warning
 	})
 	switch {
 	case told:
@@ -215,11 +216,14 @@ func (c *comparison) compareTable(old *Step, t *Table, s *Declared) {
 		}
 	case fate == givenUp:
 		if c.used[name] = true; own {
-			c.note(s.Name, Dropped, "%s", t.title())
+			c.noteDropped(s.Name, t.title(), name)
 		}
 	case fate == homeless && t.Name == Held && c.compareValues(old.Name, t, s):
 		c.note(s.Name, Kept, "with the values that waited for event time")
 	case fate == homeless:
+		if newStates(old, &s.Step) == nil {
+			c.gone = append(c.gone, name)
+		}
 		c.note(s.Name, Refused, "the step has no place for %s: %s, or give that up with --drop-state %s", t.title(), keepIt(s, t), name)
 	case !own:
 	case t.Key != now.Key:
@@ -273,13 +277,14 @@ func (c *comparison) compareValues(was string, t *Table, s *Declared) bool {
 		c.note(step, Renamed, "%s to %s", part(paths[0])+in, paths[1][1:])
 	}
 	for _, path := range fit.Added {
+		c.noteAddition(whole + path)
 		c.note(step, Added, "field %s%s, which begins at zero", path[1:], in)
 	}
 	for _, path := range fit.Dropped {
 		for _, name := range c.fieldNames(&s.Step, t.Name, path) {
 			c.used[name] = true
 		}
-		c.note(step, Dropped, "field %s%s", path[1:], in)
+		c.noteDropped(step, "field "+path[1:]+in, c.fieldNames(&s.Step, t.Name, path)...)
 	}
 	for _, m := range fit.Misfits {
 		what, drop := part(m.Path)+in, "all values up with --drop-state "+whole
@@ -291,6 +296,9 @@ func (c *comparison) compareValues(was string, t *Table, s *Declared) bool {
 			c.note(step, Refused, "stream.Convert cannot tell %v from %v, since both are stored as %v, and would convert its own results: "+
 				"give the new type a field of another name", m.Alike.Old, m.Alike.New, m.Was)
 		case m.Now == nil:
+			if m.Droppable && len(fit.Added) == 0 {
+				c.gone = append(c.gone, whole+m.Path)
+			}
 			c.note(step, Refused, "%s is gone from the type: keep it, convert the type with stream.Convert, or give %s", what, drop)
 		default:
 			c.note(step, Refused, "%s was stored as %.200s and is %.200s now: convert it with stream.Convert, or give %s", what, plain(m.Was), plain(m.Now), drop)

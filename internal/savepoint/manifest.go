@@ -1,6 +1,7 @@
 package savepoint
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -28,6 +29,10 @@ type Manifest struct {
 	Flights []Flight `json:"flights,omitempty"`
 	// Unordered has the reader of each edge on which order ends. Releases 0.1 and 0.2 leave it nil.
 	Unordered []string `json:"unordered,omitzero"`
+	// FormerNames has the earlier names of each step that was renamed, the newest first.
+	FormerNames map[string][]string `json:"former_names,omitempty"`
+	// Additions has the fields and states that upgrades have added to each step, as Choices.Drop names them after "step.".
+	Additions map[string][]string `json:"additions,omitempty"`
 }
 
 // A Step describes the state of one step. An operator of package topology is one step.
@@ -62,6 +67,8 @@ type Step struct {
 	Finished bool `json:"finished,omitempty"`
 	// TimeEnded reports that all its input with event time has ended, so that it has closed all.
 	TimeEnded bool `json:"time_ended,omitempty"`
+	// DormantSince is when the step last ran, if the program no longer has it; see Remains.
+	DormantSince time.Time `json:"dormant_since,omitzero"`
 }
 
 // A Role is where a step stands in its topology. That of a step in between is "".
@@ -118,9 +125,16 @@ func (m *Manifest) Add(other *Manifest) {
 		m.Created = other.Created
 	}
 	m.addFlights(other.Flights)
+	m.addAdditions(other.Additions)
+	if other.FormerNames != nil { // one task has them all
+		m.FormerNames = other.FormerNames
+	}
 	for _, s := range other.Steps {
 		i, known := m.find(s.Name)
 		if !known {
+			if s.Stuck == dormantStuck {
+				s.Stuck = ""
+			}
 			s.Tables = slices.Clone(s.Tables)
 			m.Steps = slices.Insert(m.Steps, i, s)
 			continue
@@ -138,4 +152,11 @@ func (m *Manifest) Add(other *Manifest) {
 			}
 		}
 	}
+}
+
+func (m *Manifest) addAdditions(more map[string][]string) {
+	if len(more) > 0 && m.Additions == nil {
+		m.Additions = map[string][]string{}
+	}
+	maps.Copy(m.Additions, more)
 }

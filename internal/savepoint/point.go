@@ -39,8 +39,8 @@ func Empty(job string) Blocks {
 // Repeats is what a user is told of each restore. Sinks with positions add what they find.
 const Repeats = "the input since then is read again, and each sink writes its results again"
 
-// With adds to the user's choices the drops and renames of Began: state that was given up must not
-// come back. The user's word on a step comes first.
+// With adds to the user's choices the drops, renames and keeps of Began: state that was given up must
+// not come back. The user's word on a step comes first.
 func (p *Point) With(own Choices) Choices {
 	all := own
 	all.Drop, all.Rename = slices.Clone(own.Drop), map[string]string{}
@@ -48,6 +48,11 @@ func (p *Point) With(own Choices) Choices {
 	for _, name := range p.Began.Drop {
 		if own.Was(name) == name {
 			all.Drop = append(all.Drop, name)
+		}
+	}
+	for _, name := range p.Began.Keep {
+		if own.Was(name) == name {
+			all.Keep = append(slices.Clip(all.Keep), name)
 		}
 	}
 	for was, is := range p.Began.Rename {

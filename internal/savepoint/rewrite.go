@@ -44,11 +44,16 @@ var errUnwanted = errors.New("no more blocks are wanted")
 
 // Read implements Blocks.
 func (w Rewrite) Read(ctx context.Context, _ []string) iter.Seq2[[]byte, error] {
+	return generate(ctx, w.run)
+}
+
+// generate yields the blocks that a function puts, and then its error.
+func generate(ctx context.Context, run func(context.Context, func([]byte)) error) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		ctx, stop := context.WithCancelCause(ctx)
 		defer stop(nil)
 		wanted := true
-		err := w.run(ctx, func(block []byte) {
+		err := run(ctx, func(block []byte) {
 			if wanted = wanted && yield(block, nil); !wanted {
 				stop(errUnwanted)
 			}

@@ -2,6 +2,7 @@ package savepoint
 
 import (
 	"context"
+	"io"
 	"iter"
 	"slices"
 	"sync"
@@ -37,11 +38,29 @@ type Start struct {
 // Reader returns a Reader for one task, of some steps.
 func (s *Start) Reader(steps []string) *Reader { return &Reader{Steps: steps, decoded: &s.notes} }
 
+// Heads returns the steps as the tasks have listed them at their beginning. It reads no entry.
+func (s *Start) Heads(ctx context.Context) (*Manifest, error) {
+	heads := new(Manifest)
+	r := s.Reader([]string{})
+	r.OnHead = func(m *Manifest) error {
+		heads.Add(m)
+		if r.Begun() {
+			return io.EOF
+		}
+		return nil
+	}
+	if err := r.Read(ctx, s.Blocks); err != io.EOF {
+		return nil, err
+	}
+	return heads, nil
+}
+
 // Choices are the user's word on state and output that a program cannot simply go on with.
 type Choices struct {
 	// Drop names steps, or their fields as "step.Field", whose state is given up.
 	Drop []string `json:"drop,omitempty"`
-	// Keep names steps whose state is kept although it has another Meaning now.
+	// Keep names steps whose state is kept although it has another Meaning now, or dormant although
+	// a new step could take it.
 	Keep []string `json:"keep,omitempty"`
 	// Rename has the new name of a step, by its old one.
 	Rename map[string]string `json:"rename,omitempty"`
@@ -49,6 +68,8 @@ type Choices struct {
 	Again []string `json:"again,omitempty"`
 	// Restore lets all sinks do so, and has sources pass over the input that is gone.
 	Restore bool `json:"restore,omitempty"`
+
+	aside []string // the texts of Drop that Recalling has added: a copy of that state stays dormant
 }
 
 // Memory is a Store in memory. The zero value is an empty one.

@@ -43,7 +43,7 @@ func NewWriter(m *Manifest, o Options) *Writer {
 	}
 	o.MaxBlock = max(1, o.MaxBlock-blockOverhead)
 	w := &Writer{Options: o, lanes: map[string]*laneOut{}}
-	w.note(head{*m, o.Task, o.Tasks})
+	w.note(head{m.guarded(), o.Task, o.Tasks})
 	return w
 }
 
@@ -119,8 +119,7 @@ func (w *Writer) Flush() {
 // End ends what the task writes. M lists its steps as they are now.
 func (w *Writer) End(m *Manifest) {
 	w.Flush()
-	e := end{*m, map[string]uint64{}}
-	e.Steps = slices.Clone(m.Steps)
+	e := end{m.guarded(), map[string]uint64{}}
 	for i := range e.Steps {
 		if s, l := &e.Steps[i], w.lanes[e.Steps[i].Name]; l != nil {
 			e.Blocks[s.Name], s.Entries, s.Bytes = l.blocks, l.entries, l.bytes

@@ -67,14 +67,14 @@ func (w *World) resetCoordinator() {
 // underWay reports whether the coordinator leads a change, or some task has yet to hear of its end.
 func (w *World) underWay() bool {
 	c := &w.coordinator
-	return c.state.Busy() || c.state.Trial != 0 || slices.ContainsFunc(w.slots, func(s *slot) bool { return s.host.revision != c.revision })
+	return c.state.Busy() || c.state.Trial() != 0 || slices.ContainsFunc(w.slots, func(s *slot) bool { return s.host.revision != c.revision })
 }
 
 // coordinate exchanges some orders and reports, and has the machine decide. It reports whether
 // anything has happened.
 func (w *World) coordinate() (acted bool) {
 	c := &w.coordinator
-	if !w.faulty && c.state.Busy() && c.state.Attempt == 0 { // a mere drain parks nothing
+	if !w.faulty && c.state.Busy() && !c.state.Saves() { // a mere drain parks nothing
 		w.repair()
 	}
 	w.beginRestore()
@@ -126,7 +126,8 @@ func (w *World) order(s *slot) {
 	c := &w.coordinator
 	o := c.state.Orders(c.revision)
 	if w.onProbation() { // these are the next plan's tasks
-		if o = (lifecycle.State{Phase: lifecycle.Starting, Flush: w.deploy.handover.flush && w.scenario.Bug != NoFlush}).Orders(c.revision); w.deploy.handover.older {
+		o = lifecycle.StartFromSavepoint(w.deploy.handover.flush && w.scenario.Bug != NoFlush).Orders(c.revision)
+		if w.deploy.handover.older {
 			o.Quiesce = task.Hold
 		}
 	}
@@ -134,9 +135,9 @@ func (w *World) order(s *slot) {
 		o = lifecycle.Orders{}
 	}
 	if w.scenario.Bug == NoFlush && o.Flush {
-		state := c.state
-		state.Flush = false
-		o = state.Orders(c.revision)
+		lacking := c.state.Persisted()
+		lacking.Flush = false
+		o = lifecycle.Load(lacking).Orders(c.revision)
 	}
 	s.host.orders, s.host.revision = &o, c.revision
 }
@@ -153,7 +154,7 @@ func (w *World) report(s *slot) {
 	t.Incarnation = in.inc
 	h.proven = cmp.Or(in.core.Proven(), h.proven)
 	if w.scenario.Bug == NoTrial && !w.faulty && st.Retained == 0 && !st.Recovery.Open() {
-		h.proven = c.state.Trial
+		h.proven = c.state.Trial()
 	}
 	if t.State, t.Proven = status.Running, h.proven; in.core.Done() {
 		t.State = status.Complete
@@ -161,7 +162,7 @@ func (w *World) report(s *slot) {
 	if _, still := in.core.Quiesced(); still || in.core.Done() {
 		t.QuiescePositions, t.Holders, r.at = migrate.Positions(st), in.core.Holders(), standingOf(in)
 	}
-	t.Probation, t.Eager = in.core.Probation()
+	in.core.ReportProbation(t)
 	if w.onProbation() && w.deploy.handover.fails && s.task.Number == 0 {
 		t.State, t.Eager = status.Restarting, true
 	}

@@ -42,6 +42,7 @@ type deploys struct {
 	decided, crashed          int // by the coordinator, and of it
 	parked, down, flown       int // operators, and tuples that have moved in flight
 	moves
+	starts   starts
 	restores restores
 	longest  uint64 // ms that a drain took after the faults had ended
 }
@@ -72,9 +73,10 @@ func (w *World) beginDrain() {
 	if w.deploys() && !w.underWay() {
 		w.deploy.begunAt = w.now
 		w.event("drain", msgid.Alias{}, 0, "")
-		s := w.coordinator.state.Begin([]lifecycle.Goal{lifecycle.ToStop, lifecycle.ToReplace}[w.rand.IntN(2)])
-		s.Outdated = w.chance(8)
-		w.request(s)
+		s := w.coordinator.state.Drain([]lifecycle.Goal{lifecycle.ToStop, lifecycle.ToReplace}[w.rand.IntN(2)])
+		record := s.Persisted() // as nimbus finds it when the log is of an earlier release
+		record.Outdated = w.chance(8)
+		w.request(lifecycle.Load(record))
 	}
 }
 
@@ -85,11 +87,13 @@ func (w *World) drained(stopped bool) {
 		d.longest = max(d.longest, w.now-max(w.deploy.begunAt, w.deploy.quietAt))
 	}
 	if w.judgeDrained(); stopped {
-		w.start(w.changed(w.deploy.program), false, true)
+		w.startFromLog(func() { w.start(w.changed(w.deploy.program), false, true) })
 		return
 	}
-	w.roll(w.changed(w.deploy.program), false, false)
-	w.adopt()
+	w.startFromLog(func() {
+		w.roll(w.changed(w.deploy.program), false, false)
+		w.adopt()
+	})
 }
 
 // judgeStandstill checks the reports by which the coordinator has found the topology drained:
@@ -106,7 +110,7 @@ func (w *World) judgeStandstill() {
 	}
 	for _, ch := range w.plan.Channels {
 		out, in := reports[ch.Source.Number].at.outputs[ch.Out], reports[ch.Target.Number].at.inputs[ch.In]
-		waits := in.Seq < out.Seq && w.coordinator.state.Parked.Has(ch.Target.Operator.Name)
+		waits := in.Seq < out.Seq && w.coordinator.state.Parked().Has(ch.Target.Operator.Name)
 		if out.Seq != in.Seq && !waits && !ch.Target.Operator.System {
 			w.violate("I2", "all stand still, and of %v #%d is emitted, #%d consumed", ch.ID, out.Seq, in.Seq)
 		}

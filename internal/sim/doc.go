@@ -33,6 +33,8 @@
 //	I15 the records of a partition, and the results of a key, are committed in their order, by whichever tasks and plans
 //	I16 a spout that logs ahead never reads input again of which a target has consumed anything
 //	I17 a restore prints beforehand which input it loses and which outputs it writes again, and no others
+//	I18 a start takes an exact way if there is one, repeats output only on request,
+//	    and advises a restore only if one can be had
 //
 // and a deploy must keep its promise: after a drain no task repeats anything, and sinks have committed all (deploy.go); a changed
 // program that diverges leaves no trace, and the one before goes on (trial.go);
@@ -64,6 +66,9 @@
 // CombinedOf adds grants, vanishing input and restores: all tasks are killed, input expires, and
 // another plan goes on from an earlier savepoint (restore.go). The output may then differ by just
 // what was printed (restore_oracle.go).
+//
+// Whether a program begins from the log, a savepoint or a restore point, or is refused,
+// lifecycle.Decide chooses (start.go).
 //
 //	go test ./internal/sim -run 'TestTrouble$' -seeds 20000 -timeout 2h -v
 //

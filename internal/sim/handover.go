@@ -2,15 +2,18 @@ package sim
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strings"
 
+	"github.com/askback/askback/internal/base/failure"
+	sources "github.com/askback/askback/internal/connector/source"
 	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/msgid"
+	"github.com/askback/askback/topology"
 )
 
 // Bugs of whoever leads a handover.
@@ -83,6 +86,7 @@ type saved struct {
 type variant struct {
 	keeper string // the step that has the state of the results
 	extra  bool   // there is a step "extra", with state that no result needs
+	asleep bool   // that step is gone, and its state is dormant
 }
 
 // moves counts the handovers of a run.
@@ -119,9 +123,8 @@ func (w *World) beginHandover() {
 	w.deploy.handover = w.newHandover()
 	w.drawSuspects()
 	w.event("handover", msgid.Alias{}, 0, "")
-	s := w.coordinator.state.Begin([]lifecycle.Goal{lifecycle.ToSave, lifecycle.ToMove}[w.rand.IntN(5)/3])
-	s.StopAfter = s.Goal == lifecycle.ToSave && !w.chance(4)
-	w.request(s)
+	move := w.rand.IntN(5) >= 3
+	w.request(w.coordinator.state.Save(lifecycle.Saving{Move: move, Stop: !move && !w.chance(4)}))
 }
 
 func (w *World) newHandover() *handover {
@@ -178,8 +181,8 @@ func (w *World) advanceHandover() (acted bool) {
 			w.deploy.kept = append(w.deploy.kept, &h.saved)
 		}
 		w.deploy.points = append(w.deploy.points, h.point)
-		if w.coordinator.state.Goal == lifecycle.ToMove {
-			w.beginProbation(h, &h.saved)
+		if w.coordinator.state.Goal() == lifecycle.ToMove {
+			w.startOtherPlan(func() { w.beginProbation(h, &h.saved) })
 		}
 		return true
 	}
@@ -198,7 +201,7 @@ func (w *World) export(h *handover, x *exporter, in *instance) (further bool) {
 				_ = h.blocks.Put(context.Background(), block)
 			}
 		})
-	case w.coordinator.state.Phase == lifecycle.Cutting:
+	case w.coordinator.state.Phase() == lifecycle.Cutting:
 		err = x.out.Rest()
 		x.out.Close()
 		x.out, x.taken = nil, true
@@ -208,14 +211,14 @@ func (w *World) export(h *handover, x *exporter, in *instance) (further bool) {
 		_, err = x.out.Ahead()
 	}
 	if err != nil {
-		w.violate("I8", "%v refuses a savepoint while %s: %v", in.task.Alias, w.coordinator.state.Phase, err)
+		w.violate("I8", "%v refuses a savepoint while %s: %v", in.task.Alias, w.coordinator.state.Phase(), err)
 	}
 	return *x != was
 }
 
 // savedState lets the topology go on after its savepoint. If it has stopped, another plan starts.
 func (w *World) savedState(h *handover) {
-	if !w.coordinator.state.Stopped {
+	if !w.coordinator.state.Stopped() {
 		w.result.deploys.saved++
 		w.deploy.handover = nil
 		return
@@ -224,8 +227,16 @@ func (w *World) savedState(h *handover) {
 	if kept := w.deploy.kept; len(kept) > 1 && !w.chance(3) {
 		from = kept[w.rand.IntN(len(kept)-1)]
 	}
-	w.request(lifecycle.State{Phase: lifecycle.Starting, Flush: w.coordinator.state.Parked != ""})
-	w.beginProbation(h, from)
+	begin := func() {
+		w.request(lifecycle.StartFromSavepoint(w.coordinator.state.Parked() != ""))
+		w.beginProbation(h, from)
+	}
+	if from == &h.saved {
+		w.startOtherPlan(begin)
+		return
+	}
+	// An older one is a file, with which the user starts the job where it has no log.
+	w.startBy(lifecycle.Stored{}, lifecycle.Wanted{File: true}, ways{lifecycle.FromFile: begin})
 }
 
 // beginProbation draws another plan, and has it begin from a savepoint.
@@ -243,10 +254,18 @@ func (w *World) beginProbation(h *handover, from *saved) {
 	start := &savepoint.Start{Blocks: from.blocks, Incarnation: r.Manifest.Incarnation}
 	start.Choices.Restore = h.restore != nil
 	h.was, k.variant = k.variant, variant{keeper: []string{"b", "b2"}[w.rand.IntN(2)], extra: w.chance(3)}
-	if from.extra && !k.extra {
-		start.Choices.Drop = []string{"extra", "extra" + savepoint.FlightSuffix}
+	if extra := r.Manifest.Step("extra"); from.asleep != (extra != nil && extra.IsDormant()) {
+		w.violate("I8", "the savepoint has the step %+v, and dormant should be %v", extra, from.asleep)
 	}
-	if from.keeper != k.keeper && r.Manifest.Step(from.keeper) != nil {
+	k.asleep = (from.extra || from.asleep) && !k.extra
+	if from.extra && !k.extra {
+		start.Choices.Drop = []string{"extra" + savepoint.FlightSuffix}
+	}
+	if k.asleep && w.step%3 == 0 {
+		start.Choices.Drop, k.asleep = append(start.Choices.Drop, "extra"), false
+	}
+	remembered := slices.Contains(r.Manifest.FormerNames[from.keeper], k.keeper)
+	if from.keeper != k.keeper && r.Manifest.Step(from.keeper) != nil && !remembered {
 		start.Choices.Rename = map[string]string{from.keeper: k.keeper}
 	}
 	if w.scenario.Bug == AgainUnasked {
@@ -262,7 +281,7 @@ func (w *World) beginProbation(h *handover, from *saved) {
 			h.restore.readChanges(changes)
 		}
 	}
-	if err != nil && h.flush && strings.Contains(err.Error(), "for this start") {
+	if err != nil && h.flush && fitsWithoutFlights(plan, r.Manifest, start.Choices) {
 		k.variant, h.obstacle = h.was, "the next plan has no place for the tuples in flight"
 		return
 	}
@@ -340,11 +359,20 @@ func (w *World) dropHandover() {
 	}
 }
 
+// fitsWithoutFlights reports whether a plan takes all of a savepoint but its tuples in flight.
+func fitsWithoutFlights(plan *topology.Plan, was savepoint.Manifest, choices savepoint.Choices) bool {
+	was.Flights = nil
+	return plan != nil && task.Compare(plan, &was, choices).Err() == nil
+}
+
 // refusesStart reports whether an error rightly ends a probation: a sink has passed the savepoint, or a
 // source had not begun in all its tasks.
 func (w *World) refusesStart(err error) bool {
-	says := func(text string) bool { return strings.Contains(err.Error(), text) }
-	if !w.onProbation() || !(w.deploy.handover.older && says("--write-again") || says("only some of its tasks had listed")) {
+	if !w.onProbation() {
+		return false
+	}
+	passed := w.deploy.handover.older && failure.CauseOf(err) == failure.OutputDiffers
+	if !passed && !errors.Is(err, sources.ErrUnlisted) {
 		return false
 	}
 	w.deploy.handover.refused = true

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/topology"
@@ -25,12 +26,13 @@ var PartitionBugs = []Bug{AwayIdle, OneWatermark, AnchorIgnored, ClaimIgnored, C
 
 // justified reports whether a task is right to refuse, for a reason that only these shapes have.
 func (k *partitioned) justified(t *topology.Task, err error) bool {
-	says := func(text string) bool { return strings.Contains(err.Error(), text) }
+	cause := failure.CauseOf(err)
 	if k.books[t.Operator.Name] == nil {
-		return k.removed != "" && says("partition "+k.removed+" has changed")
+		return k.removed != "" && cause == failure.InputGone && strings.Contains(err.Error(), "partition "+k.removed+" ")
 	}
 	forgot := k.w.result.Cuts > 0 || k.w.damaged
-	return (forgot || k.deployed) && says("now gets other ones in their place") || k.afresh && (says("has taken over the output") || says("which it had committed"))
+	return (forgot || k.deployed) && cause == failure.ReplayDiffers ||
+		k.afresh && (cause == failure.OutputTaken || cause == failure.OutputLost)
 }
 
 // judge compares the books with what a sequential program makes of the partitions.

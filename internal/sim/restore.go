@@ -88,12 +88,12 @@ func (w *World) beginRestore() {
 		d.rollout != nil && len(d.rollout.waiting) > 0 || !w.chance(40) || !w.sometimes(12) {
 		return
 	}
-	r := &restore{point: d.points[w.rand.IntN(len(d.points))], was: state, forced: state.Busy() || state.Trial != 0 || !w.chance(4)}
+	r := &restore{point: d.points[w.rand.IntN(len(d.points))], was: state, forced: state.Busy() || state.Trial() != 0 || !w.chance(4)}
 	w.event("restore", msgid.Alias{}, 0, fmt.Sprintf("forced %v, of partitions %v", r.forced, r.unended))
 	w.dropHandover()
 	w.parts.judgeSoFar()
 	w.loseInput(r, r.forced && !w.chance(4))
-	w.tryRestore(r)
+	w.startRestore(r)
 }
 
 // loseInput decides what is left of the input since a point. Partitions that the point does not know
@@ -117,7 +117,7 @@ func (w *World) loseInput(from *restore, some bool) {
 
 // tryRestore draws plans until one has a place for the tuples in flight, as the refusal advises.
 func (w *World) tryRestore(r *restore) {
-	w.request(lifecycle.State{Phase: lifecycle.Starting, Flush: len(r.flights) > 0})
+	w.request(lifecycle.StartFromSavepoint(len(r.flights) > 0))
 	for range 100_000 { // it may have to be the very plan of the restore point
 		h := &handover{saved: *r.saved, point: r.point, restore: r, parts: []exporter{}, cut: true, stored: true}
 		w.deploy.handover, r.printed = h, printed{again: map[*book]bool{}, unsure: map[string]int{}}

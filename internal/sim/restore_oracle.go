@@ -22,7 +22,7 @@ const (
 )
 
 // TroubleBugs lists those that need the scenarios of CombinedOf.
-var TroubleBugs = []Bug{NoFlush, LossUntold, LossOvertold, AgainUntold}
+var TroubleBugs = []Bug{NoFlush, LossUntold, LossOvertold, AgainUntold, PlanUnseen, SavepointUnseen, RestoreUnasked}
 
 const lossForm = "%s from %d before %d"
 

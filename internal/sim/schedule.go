@@ -376,7 +376,7 @@ func (w *World) wake() (at uint64) {
 	if c := &w.coordinator; c.state.Busy() && c.wakeAt != 0 {
 		sooner(c.wakeAt)
 	}
-	if w.coordinator.state.Trial != 0 && w.deploy.quietAt+stuckAfter > w.now {
+	if w.coordinator.state.Trial() != 0 && w.deploy.quietAt+stuckAfter > w.now {
 		sooner(w.deploy.quietAt + stuckAfter)
 	}
 	for _, s := range w.slots {

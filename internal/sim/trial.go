@@ -33,15 +33,15 @@ func (w *World) beginChange() {
 		if w.parts != nil {
 			w.parts.deployed = true
 		}
-		w.start(w.changed(w.deploy.program), true, w.chance(2))
+		w.startFromLog(func() { w.start(w.changed(w.deploy.program), true, w.chance(2)) })
 	}
 }
 
 // start begins a program on trial. Only if it is known to be another one is there a Hold.
 func (w *World) start(p program, doubted, atOnce bool) {
-	s := lifecycle.State{Unsettled: w.coordinator.state.Unsettled}.Switched(w.step)
-	s.Hold = w.chance(2) && w.scenario.Bug != NoTrial
-	w.request(s)
+	known := w.chance(2) && w.scenario.Bug != NoTrial
+	log := lifecycle.Found{OtherProgram: known, Unsettled: w.coordinator.state.Unsettled(), Trial: w.step}
+	w.request(lifecycle.State{}.Start(log))
 	w.roll(p, doubted, atOnce)
 }
 
@@ -91,7 +91,7 @@ func (w *World) advanceRollout() bool {
 				w.deploy.rejected = append(w.deploy.rejected, e)
 			}
 		}
-		w.start(w.deploy.program, false, w.chance(2))
+		w.startFromLog(func() { w.start(w.deploy.program, false, w.chance(2)) })
 	case len(t.waiting) > 0 && w.sometimes(t.pace):
 		w.replace(t)
 	default:

@@ -1,6 +1,10 @@
 package sim
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/askback/askback/internal/lifecycle"
+)
 
 // TestTrouble has tasks fail for good, and moves the state around them to other plans, or
 // restores it.
@@ -15,6 +19,9 @@ func TestTrouble(t *testing.T) {
 		a, b := all.restores, r.deploys.restores
 		all.restores = restores{a.done + b.done, a.flown + b.flown, a.lost + b.lost, a.repeated + b.repeated}
 		all.parked, all.moved, all.flown = all.parked+r.deploys.parked, all.moved+r.deploys.moved, all.flown+r.deploys.flown
+		for from, count := range r.deploys.starts {
+			all.starts[from] += count
+		}
 		if all.down += r.deploys.down; r.over() {
 			failed++
 			t.Errorf("%v\n%v", r.Scenario, r)
@@ -24,6 +31,13 @@ func TestTrouble(t *testing.T) {
 	t.Logf("%d schedules: %d times parked, %d moves, %d with a sink down, %d tuples in flight", n, all.parked, all.moved, all.down, all.flown)
 	r := all.restores
 	t.Logf("%d restores, %d with tuples in flight; %d records lost, %d written again", r.done, r.flown, r.lost, r.repeated)
+	s := all.starts
+	log, saved, point := s[lifecycle.FromLog], s[lifecycle.FromSavepoint], s[lifecycle.FromPoint]
+	t.Logf("starts: %d from the log, %d from a savepoint, %d from a file, %d from a restore point, %d refused",
+		log, saved, s[lifecycle.FromFile], point, s[lifecycle.Refused])
+	if n >= 60 && min(log, saved, point, s[lifecycle.Refused]) == 0 {
+		t.Error("some kind of start has not happened")
+	}
 	if err != nil || n >= 60 && min(r.flown, r.lost, r.repeated) == 0 || n >= 20 && (all.flown == 0 || all.down == 0) {
 		t.Errorf("too little has happened: %v", err)
 	}

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/failure"
+	"github.com/askback/askback/internal/base/stack"
 	"github.com/askback/askback/msgid"
 )
 
@@ -18,6 +20,8 @@ type Failure struct {
 	Tuple     string      `json:"tuple,omitempty"`      // its fields, shortened
 	Cause     string      `json:"cause"`
 	Skip      string      `json:"skip,omitempty"` // see bolt.TupleError
+	// Kind is the class of the cause, such as "damaged" or "input-gone"; "" if it has none.
+	Kind failure.Cause `json:"kind,omitempty"`
 }
 
 // Bounds of texts, in bytes.
@@ -29,7 +33,7 @@ const (
 
 // FailureOf returns the error of a task that has FAILED in the form of heartbeats.
 func FailureOf(alias msgid.Alias, err error) *Failure {
-	f, near := &Failure{Task: alias}, ""
+	f, near := &Failure{Task: alias, Kind: failure.CauseOf(err)}, ""
 	if e := (*bolt.TupleError)(nil); errors.As(err, &e) {
 		f.Step, f.Tuple, err = e.Step, Shorten(e.Tuple, maxTuple), e.Err
 		if f.Skip = e.Skip; e.ID != (msgid.ID{}) {
@@ -41,14 +45,17 @@ func FailureOf(alias msgid.Alias, err error) *Failure {
 	}
 	f.Cause = near + OneLine(err)
 	if p := (*bolt.PanicError)(nil); errors.As(err, &p) {
-		f.Cause = Shorten(fmt.Sprintf("%spanic: %v\n%s", near, p.Value, p.Stack), maxCause)
+		f.Cause = Shorten(fmt.Sprintf("%spanic: %v\n%s", near, p.Value, stack.UserFirst(p.Stack)), maxCause)
 	}
 	return f
 }
 
 // OneLine returns an error without the stack of a panic, and of bounded length.
 func OneLine(err error) string {
-	text, _, _ := strings.Cut(fmt.Sprint(err), "\n")
+	if err == nil {
+		return fmt.Sprint(err)
+	}
+	text := failure.Line(err)
 	return text[:min(len(text), maxLine)]
 }
 

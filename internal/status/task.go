@@ -74,7 +74,20 @@ type Task struct {
 	// the end of that; see lifecycle.Orders.Probation.
 	Probation bool `json:"probation,omitempty"`
 	Eager     bool `json:"eager,omitempty"`
+	// On probation FirstTuple is how far the task has come with its first tuple, and Feeds are the
+	// operators to which it has emitted one. Only a bolt passes it: the Feeds of a source say enough.
+	FirstTuple FirstTuple `json:"first_tuple,omitempty"`
+	Feeds      []string   `json:"feeds,omitempty"`
 }
+
+// A FirstTuple is how far a task on probation has come with its first tuple; "": it has had none.
+type FirstTuple string
+
+// The values of a FirstTuple.
+const (
+	FirstRunning FirstTuple = "running" // it processes or retries it
+	FirstPassed  FirstTuple = "passed"  // it has processed it, given it up, or brought it as far as a sink
+)
 
 // Figures are the fields of a Task that heartbeats and --json have in the same form. New figures go
 // here, named by the rules of package view; their comments become rows of docs/json.md.
@@ -85,6 +98,7 @@ type Figures struct {
 
 	ProcessConsumedMarks uint64 `json:"process_consumed_marks,omitempty"` // of process_consumed_tuples
 	ProcessEmittedMarks  uint64 `json:"process_emitted_marks,omitempty"`  // of process_emitted_tuples
+	ProcessReadRecords   uint64 `json:"process_read_records,omitempty"`   // by a source in this process, repeated ones included
 
 	StateStoredBytes int64 `json:"state_stored_bytes,omitempty"` // of the files in the task log that a restore reads
 	StateOnDisk      bool  `json:"state_on_disk,omitempty"`      // its keyed state is on the worker's disk
@@ -106,6 +120,7 @@ func (t *Task) AddCounts(earlier *Task) {
 	t.Counters.Add(earlier.Counters)
 	t.ProcessConsumedMarks += earlier.ProcessConsumedMarks
 	t.ProcessEmittedMarks += earlier.ProcessEmittedMarks
+	t.ProcessReadRecords += earlier.ProcessReadRecords
 	t.Snapshots.Bytes += earlier.Snapshots.Bytes
 	t.Snapshots.Took += earlier.Snapshots.Took
 }

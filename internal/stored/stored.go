@@ -14,7 +14,7 @@ import (
 )
 
 // Format is the format that this program writes. It reads all formats up to this one.
-const Format = 7
+const Format = 8
 
 // Shared is the stamp of what processes of several releases use together: directories, the records and task logs
 // of a cluster, and stores of savepoints. It is the last format that changed one of these; what a program keeps in

@@ -60,7 +60,7 @@ func (d *sink) waits() bool {
 	case away == nil && !d.rehearsed && !d.outage.Doubtful:
 		return false
 	case d.phase.onProbation():
-		d.phase.eager = d.rehearsed || d.machine.Status().Queued > 0
+		d.phase.first.withheld = true
 	case d.rehearsed:
 		d.fail(ErrRehearsed)
 	case away != nil && d.outage.Parked():

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/askback/askback/channel"
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/stored/meaning"
 	"github.com/askback/askback/topology"
@@ -21,10 +22,10 @@ type ChangedError struct {
 }
 
 func (e *ChangedError) Error() string {
-	return "this program differs from the one that wrote the log, which was not drained: " + e.What + "; " + e.Remedy
+	return "this program differs from the one that wrote the log, which was not drained: " + e.What + "\n" + e.Remedy
 }
 
-func (e *ChangedError) Unwrap() error { return e.Err }
+func (e *ChangedError) Unwrap() error { return failure.WithRemedy(e.Err, e.Remedy) }
 
 // changed explains a divergence by a change of the program, if the orders have such a Doubt.
 func (l *loop) changed(err error) error {
@@ -47,7 +48,8 @@ func (l *loop) changed(err error) error {
 	case doubt.Certain:
 		return &ChangedError{Err: err, What: what, Remedy: doubt.Remedy}
 	case doubt.Remedy != "":
-		return fmt.Errorf("%w. If instead the program, its arguments or its environment have changed since the log was written: %s", err, doubt.Remedy)
+		const instead = "If instead the program, its arguments or its environment have changed since the log was written: "
+		return failure.WithRemedy(err, instead+doubt.Remedy)
 	}
 	return err
 }

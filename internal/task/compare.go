@@ -25,6 +25,7 @@ func Compare(plan *topology.Plan, was *savepoint.Manifest, choices savepoint.Cho
 			Topology: was.Topology, Job: was.Job, Alias: op.Tasks[0].Alias, Parallel: op.Parallel, Strategy: plan.Strategy, Rules: int(rules.Latest),
 		}})...)
 	}
+	choices = choices.Recalling(was, steps)
 	_, flights := routesOf(plan, was, choices)
 	return slices.Concat(savepoint.Compare(was, steps, choices), flights, endedOrder(plan, was, choices))
 }

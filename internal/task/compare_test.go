@@ -36,7 +36,8 @@ func TestImportRefusesByTheHeads(t *testing.T) {
 		want       string
 		beforehand bool
 	}{
-		"unclaimed":       {was: savepoint.Step{Name: "gone", Tasks: 1, Tables: own}, want: "--drop-state gone", beforehand: true},
+		"unclaimed":       {was: savepoint.Step{Name: "gone", Tasks: 1, Tables: own}},
+		"maybe renamed":   {was: savepoint.Step{Name: "gone", Role: savepoint.Sink, Tasks: 1, Tables: own}, want: "--rename-state gone=x", beforehand: true},
 		"dropped":         {was: savepoint.Step{Name: "gone", Tasks: 1, Tables: own}, drop: []string{"gone"}},
 		"a typo":          {was: savepoint.Step{Name: "x", Tasks: 1}, drop: []string{"y"}, want: `no step "y"`, beforehand: true},
 		"other semantics": {was: savepoint.Step{Name: "x", Tasks: 1, Tables: own, Semantics: "old"}, want: `had Semantics("old")`, beforehand: true},

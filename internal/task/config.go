@@ -92,9 +92,13 @@ type Config struct {
 	// goroutine, and must not block. Default: Work makes such calls itself, one at a time, so that a run is repeatable.
 	Wake func()
 
-	// Wait is called within a run that emits much, after each portion. It drives the core as ever, but see Core.Suspended,
-	// and returns once Core.Held is false after a Work. Its error stops the core. Default: a call keeps all that it emits.
+	// Wait is called within a run that emits much, after each portion, and within one that reaches a sink on probation.
+	// It drives the core as ever, but see Core.Suspended, and returns once Core.Held is false after a Work. Its error
+	// stops the core. Default: a call keeps all that it emits, and steps that are fused with a sink wait with it.
 	Wait func() error
+	// Publish is called between two tuples of a frame when Core.ReportProbation has news. It may only read.
+	// Default: it does nothing.
+	Publish func()
 	// Portion is how many bytes a run emits before it first waits. Default 4 MiB.
 	Portion int
 
@@ -150,6 +154,9 @@ func (cfg *Config) applyDefaults() {
 	}
 	if cfg.Skips == nil {
 		cfg.Skips = func() []string { return nil }
+	}
+	if cfg.Publish == nil {
+		cfg.Publish = func() {}
 	}
 	if cfg.Recycle == nil {
 		cfg.Recycle = func([]byte) {}

@@ -118,6 +118,9 @@ func (c *consumer) executeFrame() {
 		if err == nil {
 			err = t.Err()
 		}
+		if c.phase.first.trying && err == nil {
+			c.passFirst()
+		}
 		if typed != nil && plain && err == nil && c.err == nil && !c.hailed.Load() {
 			c.called()
 			err = c.pushBatches(typed.Batch())
@@ -145,6 +148,9 @@ func (c *consumer) openFrame() {
 	c.skipped, c.checked.offset = 0, 0
 	c.deliver(&c.cursor)
 	c.beginRun()
+	if c.phase.probation {
+		c.beginFirst()
+	}
 	if len(c.sink.skips.unchecked) > 0 {
 		c.fail(c.sink.skips.checkFrame(c.work.Input, f))
 	}
@@ -196,6 +202,9 @@ func (c *consumer) takeSample() {
 }
 
 func (c *consumer) frameDone() {
+	if c.phase.first.trying { // it has given all its tuples up
+		c.passFirst()
+	}
 	c.marks.in, c.marks.frame = c.marks.in+c.marks.frame, 0
 	if c.tracker != nil {
 		c.turn(0)

@@ -109,7 +109,6 @@ func (x *taskContext) Adopt(step string, h gather.Heir) gather.Move {
 		Probation: x.phase.mayRollBack,
 		Changed:   func() { x.sink.changed = !x.cfg.ReadOnly },
 		Remind:    x.sink.remind,
-		Draining:  func() bool { return x.phase.draining && !x.phase.parked },
 		Settle:    func() { x.sink.settles = !x.cfg.ReadOnly },
 		Settling:  x.phase.settling,
 		Notice:    func(text string) { x.warn(step, text) },

@@ -35,11 +35,17 @@ type Core struct {
 	call   call
 	late   Lost // as the operator has last counted
 	closed bool
+
+	paysDebt bool // its work has begun while it was parked and owed output; see handled.go
 }
 
 // Start begins the task's work: it has joined the transport.
 func (c *Core) Start() {
 	c.sink.beginStandIn()
+	c.gateSinks()
+	if c.op.typed != nil {
+		c.op.typed.OmitHandled(c.handledBefore)
+	}
 	c.handle(recovery.Event{Kind: recovery.Started})
 	c.sink.oweUnchecked()
 }
@@ -59,6 +65,9 @@ func (c *Core) Receive(m channel.Message) {
 	if m.Kind == channel.Control || f.Plan != c.cfg.Plan.Version || ch == nil || ch.Target != c.cfg.Task || ch.Source.Alias != m.From {
 		c.counters.Foreign++
 		return
+	}
+	if c.phase.probation {
+		c.noteFrame(ch.In, &f)
 	}
 	if c.sink.outage.Occupy != nil {
 		c.sink.seeFrame(ch.In, &f)
@@ -200,11 +209,9 @@ func (c *Core) Work() (busy bool) {
 	}
 	c.consumer.look()
 	if c.sink.heirs != nil && !c.phase.onProbation() {
-		if c.sink.takeOver(c.snapshots.count, c.snapshots.capture != nil); c.err != nil {
+		c.takeOver()
+		if c.err != nil {
 			return false
-		}
-		if c.sink.changed {
-			c.handle(recovery.Event{Kind: recovery.Voided})
 		}
 	}
 	busy = c.snapshots.encodeSome()
@@ -261,8 +268,17 @@ func (c *Core) Work() (busy bool) {
 	return true
 }
 
+// takeOver has the sinks take their output over when the probation has ended.
+func (c *Core) takeOver() {
+	c.sink.takeOver(c.snapshots.count, c.snapshots.capture != nil)
+	if c.err == nil && c.sink.changed {
+		c.handle(recovery.Event{Kind: recovery.Voided})
+	}
+}
+
 // nextWork asks the machine for the operator's next run: its timer, if that is due, else a ready input.
 func (c *Core) nextWork() {
+	c.paysDebt = c.phase.parked && c.owes()
 	if c.sink.occupying && (c.err != nil || c.sink.occupy()) {
 		return
 	}

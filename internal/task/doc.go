@@ -32,7 +32,7 @@
 //	savepoints  exports and imports state by step                       uses snapshots
 //
 // What an operator can do is found out once, in operator.go; what it sees of its task is in
-// context.go. Package contract declares both. Drains, trials and probation enter through phase.go.
+// context.go. Package contract declares both. Drains and trials enter through phase.go; see also probation.go.
 //
 // Strategy acker also follows the tuple trees that a task takes part in. Its machine brings a tracking.Tracker, which the
 // core calls for each tuple; with other strategies there is none.

@@ -3,6 +3,7 @@ package task
 import (
 	"errors"
 	"fmt"
+	"math"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/operator"
@@ -15,6 +16,7 @@ type savepoints struct {
 	snapshots *snapshots
 	prepared  bolt.Context       // what the operator was prepared with
 	instance  *operator.Instance // nil until it is needed
+	remains   *remains           // nil unless this task keeps some
 }
 
 // portable returns what exports and imports the operator's state.
@@ -50,6 +52,9 @@ func (d *savepoints) describe(id string) (*savepoint.Manifest, error) {
 		steps[0].Dead, steps[0].Dropped = d.lost.Dead, d.lost.Dropped
 	}
 	m := new(savepoint.Manifest)
+	if d.remains != nil {
+		m.Add(&d.remains.manifest)
+	}
 	m.Add(&savepoint.Manifest{Topology: d.cfg.Instance, Job: d.cfg.Job, Created: d.cfg.Now().UTC(), Incarnation: d.incarnation, Steps: steps})
 	m.ID, m.History, m.Spent, m.Unordered = id, d.cfg.History, d.cfg.Spent, unordered(d.cfg.Plan)
 	return m, err
@@ -63,6 +68,7 @@ type Export struct {
 	id       string
 	out      *savepoint.Writer
 	copy     *operator.Copy
+	dormant  *remainsCopy
 	open     bool
 }
 
@@ -80,6 +86,7 @@ func (c *Core) Export(id string, maxBlock int, put func(block []byte)) (*Export,
 	if e.copy, err = c.savepoints.portable().Copy(e.out.MaxBlock, e.out.Add); err != nil {
 		return nil, err
 	}
+	e.dormant = newRemainsCopy(c.savepoints.remains, e.out)
 	e.open = true
 	c.snapshots.exports++
 	return e, nil
@@ -88,6 +95,9 @@ func (c *Core) Export(id string, maxBlock int, put func(block []byte)) (*Export,
 // Ahead writes some of what can be written while the task works: about as much as takes a frame's time.
 // It reports whether more of that is left. If not, a later call writes what has changed meanwhile, if that is much.
 func (e *Export) Ahead() (more bool, err error) {
+	if e.dormant.more() {
+		return true, e.dormant.write(e.out.MaxBlock)
+	}
 	if more, err = e.copy.Ahead(); !more {
 		e.out.Flush()
 	}
@@ -104,6 +114,9 @@ func (e *Export) Rest() error {
 	}
 	m, err := e.of.describe(e.id)
 	if err != nil {
+		return err
+	}
+	if err := e.dormant.write(math.MaxInt); err != nil {
 		return err
 	}
 	if err := e.copy.Rest(); err != nil {

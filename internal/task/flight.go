@@ -81,9 +81,11 @@ type heldClock struct {
 }
 
 // plan finds the routes, and returns what it refuses.
-func (l *landing) plan(was *savepoint.Manifest) error {
-	choices := l.cfg.Start.Choices
+func (l *landing) plan(was *savepoint.Manifest, choices savepoint.Choices) error {
 	routes, changes := routesOf(l.cfg.Plan, was, choices)
+	if err := l.skipListed(was, routes); err != nil {
+		return err
+	}
 	for _, r := range routes {
 		if r.Unsure && r.Edge.To == l.cfg.Task.Operator {
 			if err := l.cargo.Deal(r, l.expect); err != nil {

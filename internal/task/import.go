@@ -25,20 +25,22 @@ func (d *savepoints) importStart() error {
 		return bolt.Permanent(err)
 	}
 	from := d.cfg.Start
-	in := savepoint.NewIntake(steps, from.Choices)
+	heads, err := from.Heads(d.ctx)
+	if err != nil {
+		return unreadable(err)
+	}
+	// Each task refuses what Compare would of its own steps, and state that no step of the plan claims.
+	choices := from.Choices.Recalling(heads, steps)
+	if err := savepoint.Compare(heads, steps, choices).Err(); err != nil {
+		return bolt.Permanent(err)
+	}
+	in := savepoint.NewIntake(steps, choices)
 	r := from.Reader(append(in.Steps(), savepoint.FlightLane))
 	land := &landing{savepoints: d, cargo: inflight.Cargo{}}
-	// Each task refuses what Compare would of its own steps, and state that no step of the plan claims.
-	var heads savepoint.Manifest
 	var unread, refused error
 	r.OnHead = func(m *savepoint.Manifest) error {
-		op.Recall(m, &from.Choices)
-		if heads.Add(m); !r.Begun() { // it reads on, to tell all that it refuses at once
-			refused = cmp.Or(refused, savepoint.Refusals(m, steps, from.Choices))
-			return nil
-		}
-		refused = cmp.Or(savepoint.Compare(&heads, steps, from.Choices).Err(), refused)
-		return refused
+		op.Recall(m, &choices)
+		return nil
 	}
 	ctx, breakOff := context.WithCancelCause(d.ctx)
 	defer breakOff(nil)
@@ -48,7 +50,7 @@ func (d *savepoints) importStart() error {
 			switch was := e.Step; {
 			case was == savepoint.FlightLane:
 				return land.cargo.Add(e)
-			case refused != nil || !in.Take(e):
+			case !in.Take(e):
 				return nil
 			case inflight.IsClock(e.Table, e.Scope):
 				by, _ := msgid.ParseAlias(r.Task)
@@ -66,7 +68,11 @@ func (d *savepoints) importStart() error {
 			return nil
 		}
 		if unread = r.Read(d.ctx, from.Blocks); unread == nil { // the ends may list more than the heads
-			refused = errors.Join(savepoint.Compare(&r.Manifest, steps, from.Choices).Err(), land.plan(&r.Manifest))
+			changes := savepoint.Compare(&r.Manifest, steps, choices)
+			if changes.Err() == nil { // only the ends tell whether a step is too large for a dormant copy
+				changes = savepoint.Compare(&r.Manifest, steps, from.Choices.Recalling(&r.Manifest, steps))
+			}
+			refused = errors.Join(changes.Err(), land.plan(&r.Manifest, choices))
 		}
 		if unread == nil && refused == nil && !slices.ContainsFunc(land.clocks, func(c heldClock) bool { return !yield(c.Entry) }) {
 			refused = land.send(false) // before all that the import emits
@@ -74,30 +80,43 @@ func (d *savepoints) importStart() error {
 		if err := cmp.Or(unread, refused); err != nil {
 			breakOff(err)
 		}
-	}, from.Choices, d.outputs.main)
+	}, choices, d.outputs.main)
 	switch {
 	case refused != nil:
 		return bolt.Permanent(refused)
 	case unread != nil && unread != errEnough:
-		if err = fmt.Errorf("read the state to begin with: %w", unread); !errors.Is(err, savepoint.ErrDamaged) && !errors.Is(err, savepoint.ErrBroken) {
-			return bolt.Outage(err)
-		}
+		return unreadable(unread)
 	case err == nil:
 		err = cmp.Or(land.send(true), d.outputs.err)
 		for _, s := range steps {
-			if was := r.Manifest.Step(from.Choices.Was(s.Name)); was != nil && !s.Unseen && err == nil {
+			if was := r.Manifest.Step(choices.Was(s.Name)); was != nil && !s.Unseen && err == nil {
 				op.Inherit(was, &s.Step)
 				err = d.inherit(was, s.Name, held[s.Name])
 			}
 		}
 	}
-	if err == nil && from.Choices.Restore && d.op.spout != nil {
-		err = op.PassGone(d.ctx, r.Manifest.Step(from.Choices.Was(steps[0].Name)) != nil, d.cfg.OnGone)
+	if err == nil {
+		err = unreadable(d.importRemains(&r.Manifest, steps, choices))
+	}
+	if err == nil && choices.Restore && d.op.spout != nil {
+		err = op.PassGone(d.ctx, r.Manifest.Step(choices.Was(steps[0].Name)) != nil, d.cfg.OnGone)
 	}
 	if bolt.IsOutage(err) {
 		return err
 	}
 	return bolt.Permanent(err)
+}
+
+// unreadable classifies the error of a read of Config.Start, which may be nil.
+func unreadable(err error) error {
+	if err == nil {
+		return nil
+	}
+	err = fmt.Errorf("read the state to begin with: %w", err)
+	if errors.Is(err, savepoint.ErrDamaged) || errors.Is(err, savepoint.ErrBroken) {
+		return bolt.Permanent(err)
+	}
+	return bolt.Outage(err)
 }
 
 // declared returns the task's own steps, and the outline of all others.
@@ -120,6 +139,9 @@ func (d *savepoints) declared(own *operator.Instance) ([]savepoint.Declared, err
 func (d *savepoints) inherit(was *savepoint.Step, name string, held int) error {
 	if was.Finished && was.Role == "" && held > 0 && !slices.Contains(d.cfg.Start.Choices.Keep, was.Name) {
 		return fmt.Errorf("step %q has emitted its final results, since its input had ended, and would emit them again: accept that with --keep-state %s, or give its state up with --drop-state %[2]s", name, was.Name)
+	}
+	if d.cfg.Task.Alias.Index == 0 && was.Staleness() != "" {
+		d.warn(name, was.Staleness())
 	}
 	if d.cfg.Task.Alias.Index == 0 && d.cfg.Lost == (Lost{}) { // else an earlier incarnation has
 		d.lost.Dead, d.lost.Dropped = d.lost.Dead+was.Dead, d.lost.Dropped+was.Dropped

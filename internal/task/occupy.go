@@ -8,15 +8,7 @@ import (
 
 // seeFrame looks for the first tuple in a frame that has come; see gather.Outage.Occupy.
 func (d *sink) seeFrame(in int, f *channel.Frame) {
-	var cur tuple.Cursor
-	cur.Reset(f.Payload(), originOf(d.cfg.Task.In[in], f.First))
-	for !d.occupying && !d.cfg.ReadOnly {
-		item, err := cur.Next()
-		if err != nil || item == tuple.None {
-			return
-		}
-		d.occupying = item == tuple.Data
-	}
+	d.occupying = d.occupying || !d.cfg.ReadOnly && d.frameHas(in, f, tuple.Data)
 }
 
 // occupy has the sinks occupy their output, and asks for the snapshot before which the machine delivers
@@ -26,7 +18,7 @@ func (d *sink) occupy() (waits bool) {
 	case d.phase.trial != 0 || d.phase.parked || d.machine.Status().Finished: // it only repeats earlier work
 		return false
 	case d.phase.onProbation() || d.heirs != nil: // a frame that is delivered would keep the snapshot from being taken
-		d.phase.eager = d.phase.probation
+		d.phase.first.withheld = true
 		return true
 	}
 	for _, occupy := range d.outage.Occupy {

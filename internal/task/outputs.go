@@ -57,6 +57,7 @@ type stream struct {
 	routes []route
 	only   *route // the one route, if it is plain and no tracker follows the tuples
 	roots  bool   // its tuples are roots of trees, which the tracker follows
+	rows   uint64 // emitted as rows, each once however many operators read it
 }
 
 type route struct {
@@ -181,6 +182,7 @@ func (s *stream) Take(r *tuple.Row) error {
 	if len(item) > o.most {
 		return o.refuse(s.tooLarge(len(item)))
 	}
+	s.rows++
 	rt := s.only
 	if rt == nil {
 		return s.route(r)

@@ -21,10 +21,8 @@ type phase struct {
 	parked   bool   // likewise
 	routine  bool   // Orders.Routine, as of the last Core.heed
 
-	// On probation the earlier program may yet go on. A spout releases no input, and an operator
-	// with effects outside is not run. The others work, so that a fault in them shows.
-	probation bool
-	eager     bool // the operator has work that waits for the end of it
+	probation bool // see probation.go
+	first     firstWork
 }
 
 func newPhase(orders func() *lifecycle.Orders) phase {
@@ -56,7 +54,7 @@ func (p *phase) passed() bool {
 // onProbation reports whether the probation still holds.
 func (p *phase) onProbation() bool {
 	if p.probation && !p.mayRollBack() {
-		p.probation, p.eager = false, false
+		p.probation = false
 	}
 	return p.probation
 }
@@ -153,6 +151,3 @@ func (c *Core) Proven() uint64 {
 	}
 	return c.phase.trial
 }
-
-// Probation reports whether the task is on probation, and whether it is Eager: it has work that waits for the end of that.
-func (c *Core) Probation() (on, eager bool) { return c.phase.onProbation(), c.phase.eager }

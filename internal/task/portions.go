@@ -60,6 +60,11 @@ func (c *Core) portion() {
 	if c.handle(recovery.Event{Kind: recovery.Suspended}); c.err != nil {
 		return
 	}
+	c.wait()
+}
+
+// wait suspends the running call for as long as the core is Held.
+func (c *Core) wait() {
 	method := c.call.method.Swap(0) // the operator is not what takes the time
 	c.suspended = true
 	defer func() { c.suspended = false; c.call.method.Store(method) }()
@@ -83,6 +88,9 @@ func (c *Core) Suspended() bool { return c.suspended }
 
 // Held reports whether Config.Wait must go on.
 func (c *Core) Held() bool {
+	if c.phase.first.atSink {
+		return c.err == nil && c.phase.onProbation()
+	}
 	s := c.machine.Status()
 	return c.err == nil && s.Patient && s.Blocked != recovery.NoOutput
 }

@@ -39,7 +39,7 @@ func (d *source) release(at []byte, number, kept int) {
 		d.positions = slices.Delete(d.positions, n/2, n)
 	}
 	d.positions = append(d.positions, storedPosition{number, at})
-	if d.phase.onProbation() {
+	if d.phase.onProbation() || d.suspended { // the spout may be within Next; see awaitCommit
 		return
 	}
 	if d.reporter != nil {

@@ -97,6 +97,9 @@ func (c *Core) restore(h *checkpoint.History) error {
 	} else if t := c.cfg.Task; c.cfg.Job != c.cfg.Instance && !t.Operator.System { // it must not begin empty
 		return &checkpoint.DamagedError{Alias: t.Alias, What: "the snapshot with the state that it took over from an earlier plan is not there: begin from a savepoint"}
 	}
+	if err := c.savepoints.restoreRemains(); err != nil {
+		return err
+	}
 	if names := c.snapshots.store.Unopened(); len(names) > 0 {
 		return fmt.Errorf("%w: it holds keyed state %q, which operator %q does not open when it is prepared: open it under that name, or begin with another log",
 			ErrSnapshot, names, c.cfg.Task.Operator.Name)

@@ -42,15 +42,6 @@ func (d *sink) inspect() error {
 	return nil
 }
 
-// withheld reports whether the operator's next run must wait for the end of the probation.
-func (d *sink) withheld() bool {
-	if !d.phase.onProbation() || !d.op.hasEffects(d.cfg.Task) {
-		return false
-	}
-	d.phase.eager = d.work.Kind != recovery.Poll || d.op.spout != nil // which calls a sink itself
-	return d.phase.eager
-}
-
 // takeOver has the sinks take their output over, also those that get no tuple.
 // Stored counts the incarnation's snapshots, and capturing tells whether one is under way.
 func (d *sink) takeOver(stored int, capturing bool) {
@@ -81,7 +72,8 @@ func (d *sink) remind(after time.Duration) {
 // askIfDue asks for the snapshot that a sink wants to be reminded by. A task that is held or parked
 // must stand still, as its timers do.
 func (d *sink) askIfDue() {
-	if d.remindAt != 0 && (d.phase.draining && !d.phase.parked || d.now >= d.remindAt && d.phase.quiesce() == 0) || d.settles && d.phase.settling() {
+	reminds := d.remindAt != 0
+	if (reminds || d.settles) && d.phase.settling() || reminds && d.now >= d.remindAt && d.phase.quiesce() == 0 {
 		d.remindAt, d.settles = 0, false
 		d.handle(recovery.Event{Kind: recovery.SinkDue})
 	}

@@ -2,6 +2,7 @@ package task
 
 import (
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -10,6 +11,8 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/savepoint"
+	"github.com/askback/askback/internal/task/inflight"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/tuple"
 )
@@ -24,7 +27,8 @@ import (
 //
 // The instance changes whenever message ids begin again. A tuple of a channel is not executed, and
 // is recorded like any that is given up. A step that is fused with a source keeps no state, so its
-// value ends where it fails, also in each replay.
+// value ends where it fails, also in each replay. A tuple that a savepoint holds in flight keeps its name,
+// and is left out when the next plan imports it.
 
 var skipForm = regexp.MustCompile(`^\S.*:[0-9a-f]{12}$`)
 
@@ -60,11 +64,51 @@ func (c *consumer) nameOf(seq msgid.Seq) string {
 	cur.Reset(f.Payload(), originOf(ch, f.First))
 	for item, err := cur.Next(); err == nil && item != tuple.None; item, err = cur.Next() {
 		if item == tuple.Data && cur.Seq() == seq {
-			return c.skipName(fmt.Sprint(c.cfg.Task.Alias, ":", seq), c.cfg.Instance, ch.ID, seq, tuple.Hash(cur.Tuple().Encoded()))
+			return c.tupleName(c.cfg.Instance, msgid.ID{Channel: ch.ID, Seq: seq}, cur.Tuple())
 		}
 	}
 	return ""
 }
+
+// tupleName returns the name of a channel's tuple in an instance.
+func (l *loop) tupleName(instance string, id msgid.ID, t tuple.Tuple) string {
+	return l.skipName(fmt.Sprint(id.Channel.Target, ":", id.Seq), instance, id.Channel, id.Seq, tuple.Hash(t.Encoded()))
+}
+
+// skipListed takes the listed tuples out of those in flight. Each task does, so that all agree on the
+// numbers of the others. The first task of their next reader counts them as it would a source's records,
+// since they have no message id in this plan.
+func (l *landing) skipListed(was *savepoint.Manifest, routes []*inflight.Route) error {
+	names := l.cfg.Skips()
+	if len(names) == 0 {
+		return nil
+	}
+	for _, r := range routes {
+		reader := r.Sender
+		if r.Edge != nil {
+			reader = r.Edge.To
+		}
+		listed := func(id msgid.ID, t tuple.Tuple) bool {
+			name := l.tupleName(was.Topology, id, t)
+			if !slices.Contains(names, name) {
+				return false
+			}
+			if reader.Tasks[0] == l.cfg.Task {
+				l.logSkip(name)
+				l.snapshots.source.GiveUp([]byte(t.Summary(maxTupleText)), errSkipped, false)
+			}
+			return true
+		}
+		for i := range r.Flights {
+			if err := l.cargo.Remove(&r.Flights[i], listed); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+var errSkipped = errors.New("skipped by the user")
 
 // blame returns the name for the error of a tuple, if the task could go on without that.
 func (c *consumer) blame(e *bolt.TupleError) string {

@@ -2,10 +2,10 @@ package task
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"time"
 
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/status"
@@ -293,7 +293,7 @@ func (d *snapshots) encode() (b []byte, at int, err error) {
 
 // ErrSnapshot: a snapshot cannot be read, though its checksums are right; it was written by another version of
 // the runtime or of the topology.
-var ErrSnapshot = errors.New("unreadable snapshot")
+var ErrSnapshot = failure.New(failure.Damaged, "unreadable snapshot")
 
 // decode reads the result of encode.
 func (d *snapshots) decode(b []byte) error {

@@ -276,8 +276,11 @@ func (d *source) Away(reason error) {
 }
 
 func (d *source) Warn(what string, cause error) {
-	d.warn(d.cfg.Task.Operator.Name, what+": "+cause.Error())
+	d.WarnAs(d.cfg.Task.Operator.Name, what, cause)
 }
+
+// WarnAs implements reading.StepWarner.
+func (d *source) WarnAs(step, what string, cause error) { d.warn(step, what+": "+cause.Error()) }
 
 func (d *source) Now() time.Duration { return time.Duration(d.now) * time.Millisecond }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/recovery/acker/tracking"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/msgid"
 )
@@ -47,6 +48,25 @@ func (c *Core) Count(t *status.Task) {
 		t.Counters.Consumed += c.op.typed.Written()
 	}
 	t.ProcessConsumedMarks, t.ProcessEmittedMarks = c.marks.in, c.outputs.sealedMarks()
+	t.ProcessReadRecords = c.records()
+}
+
+// records returns how many records a source has read in this incarnation. Its emitted tuples do not tell: one record
+// may go to several operators, and fused steps may drop or multiply it. The records of a spout are its rows.
+func (c *Core) records() uint64 {
+	if c.op.spout == nil {
+		return 0
+	}
+	if c.op.typed != nil {
+		return c.op.typed.Records()
+	}
+	var rows uint64
+	for _, s := range c.outputs.streams {
+		if s.name != tracking.Stream {
+			rows += s.rows
+		}
+	}
+	return rows
 }
 
 // CallsSink reports whether the task is a source that is fused with a sink. Those calls count as consumed tuples.

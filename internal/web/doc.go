@@ -3,7 +3,8 @@
 //	http.Handle("/", web.New(client))
 //
 // A Source answers the same requests as the commands of askback send, and the page is made from the same views as their --json. So
-// its numbers are theirs. Rates alone are its own: differences of the same counts between two moments.
+// its numbers are theirs. Present rates are its own: differences of the same counts between two moments. The plots of the last
+// hour come from the Source, which records them with package history.
 //
 // The pages of NewOperable also read output, tuples and state, and send operations: each on a connection of its own, which the user's role limits.
 // Those of New read state and take savepoints only from a Source that is a Local.
@@ -16,5 +17,5 @@
 //   - Each feed of output or tuples has a goroutine and a connection, until 10 s after the last
 //     request or Page.Close. There are at most 8 feeds, each with the newest 2,000 lines or 1 MiB.
 //   - Operations beyond 30 a minute are refused.
-//   - The rates of two minutes are kept for the 32 topologies that were viewed last.
+//   - The rates of two minutes, and a copy of the last hour, are kept for the 32 topologies that were viewed last.
 package web

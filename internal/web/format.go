@@ -6,6 +6,7 @@ import (
 	"math"
 	"net/url"
 	"strconv"
+	"strings"
 	"time"
 	"unicode"
 
@@ -16,6 +17,7 @@ import (
 // funcs are the functions of the templates.
 var funcs = template.FuncMap{
 	"grouped": grouped, "bytes": bytesText, "seconds": seconds, "ago": ago, "iso": iso, "utc": utc, "pathOf": pathOf, "doing": doing, "logsPath": logsPath, "tapPath": tapPath, "plural": numeral.Plural,
+	"foldStack": foldStack,
 }
 
 // grouped writes a number, or a pointer to one, with a comma after each three digits; nil is unknown.
@@ -67,6 +69,20 @@ func bytesText(n any) string {
 		}
 	}
 	return fmt.Sprintf("%.0f B", v)
+}
+
+// lagText writes a lag with its unit, which is in the plural or empty.
+func lagText(lag int64, unit string) string {
+	of, inBytes := strings.CutPrefix(unit, "bytes")
+	switch {
+	case inBytes:
+		return bytesText(lag) + of
+	case unit == "":
+		return numeral.Grouped(lag) + " of its own units"
+	case lag == 1 && (unit == "messages" || unit == "offsets"):
+		return "1 " + strings.TrimSuffix(unit, "s")
+	}
+	return numeral.Grouped(lag) + " " + unit
 }
 
 // seconds writes a duration in ms up to a second.

@@ -71,7 +71,9 @@ type graph struct {
 type graphNode struct {
 	layout.Point
 	layout.Box
-	Name, Short, To string // To is its page
+	Name, Short, To string  // To is its page
+	Outside         string  // what it reads or writes, shortened
+	Shift           float64 // of all below its name, by the line of Outside
 	Tone            tone
 	Tasks           int
 	Rate            string
@@ -110,42 +112,91 @@ const (
 	maxPips    = 5 * pipsInRow
 	useHeight  = 12 // of the bar of uses, with the space above it
 	margin     = 8
+	nameHeight = 16 // of the line with what an operator reads or writes
 	shortName  = 18
+	shortNames = 22 // on that line
 	shortLabel = 12
 )
 
 // mostTall bounds the operators of a graph that is drawn from top to bottom, too.
 const mostTall = 40
 
-// drawn returns the graph of a topology as it stands: from left to right, and from top to bottom.
-func drawn(m *moment) (graphs []graph) {
+// A drawing is a topology from left to right and, unless it is very large, from top to bottom. The browser shows one
+// of the two, and shrinks it to the width of the window.
+type drawing struct {
+	Graphs []graph
+	Turn   string // the style that says in which windows the tall graph is shown
+	Large  bool   // a window may shrink it much
+	folded folding
+}
+
+// drawn returns the drawing of a topology as it stands, without the folded operators.
+func drawn(m *moment, folded folding) drawing {
 	wide := graph{}
 	index, boxes := map[string]int{}, []layout.Box{}
 	for i := range m.Topology.Operators {
-		n := nodeOf(m, &m.Topology.Operators[i])
-		index[n.Name] = i
+		o := &m.Topology.Operators[i]
+		if folded[o.Name] {
+			continue
+		}
+		n := nodeOf(m, o)
+		index[n.Name] = len(boxes)
 		wide.Nodes, boxes = append(wide.Nodes, n), append(boxes, n.Box)
 	}
 	var ways []layout.Edge
 	rates := m.edgeRates()
 	for i := range m.Topology.Edges {
 		e := &m.Topology.Edges[i]
-		its := edgeOf(m, e, rates[i])
-		if at := slices.IndexFunc(wide.Edges, func(e graphEdge) bool { return e.ID == its.ID }); at >= 0 {
+		if folded[e.To] {
+			continue
+		}
+		for _, from := range folded.origins(&m.Topology, e) {
+			its := edgeOf(m, e, rates[i])
+			if from != e.From {
+				its.Title = from + " → " + its.Title
+			}
+			way := layout.Edge{From: index[from], To: index[e.To]}
+			at := slices.Index(ways, way)
+			if at < 0 {
+				wide.Edges, ways = append(wide.Edges, its), append(ways, way)
+				continue
+			}
 			wide.Edges[at].Title += "; " + its.Title
 			if wide.Edges[at].Grouping != its.Grouping {
 				wide.Edges[at].Grouping = "several"
 			}
-			continue
 		}
-		wide.Edges, ways = append(wide.Edges, its), append(ways, layout.Edge{From: index[e.From], To: index[e.To]})
 	}
-	graphs = append(graphs, wide.placed(boxes, ways))
+	d := drawing{Graphs: []graph{wide.placed(boxes, ways)}, Turn: "never", folded: folded}
+	narrowest := d.Graphs[0].Width
 	if len(boxes) <= mostTall {
 		wide.Tall = true
-		graphs = append(graphs, wide.placed(boxes, ways))
+		d.Graphs = append(d.Graphs, wide.placed(boxes, ways))
+		d.Turn = turnOf(d.Graphs[0].Width, d.Graphs[1].Width)
+		narrowest = min(narrowest, d.Graphs[1].Width)
 	}
-	return graphs
+	d.Large = narrowest > largeGraph
+	return d
+}
+
+// largeGraph is the width from which a page offers its graph in full size.
+const largeGraph = 700
+
+// turnOf returns the widest class of windows in which a graph is turned from top to bottom: those that would shrink it
+// below 70 %. The widths of the classes are in style.css.
+func turnOf(wide, tall float64) string {
+	needed := 0.7 * wide
+	switch {
+	case tall >= wide:
+		return "never"
+	case needed <= 650:
+		return "small"
+	case needed <= 950:
+		return "medium"
+	case needed <= 1170:
+		return "large"
+	}
+	return "always"
 }
 
 // placed returns the graph with a place for each node and a path for each edge.
@@ -201,11 +252,17 @@ func nodeOf(m *moment, o *view.Operator) graphNode {
 	if len(n.Pips) > 0 {
 		n.Height += n.Pips[len(n.Pips)-1].Y
 	}
+	outside := strings.Join(o.Names, "; ")
+	if outside != "" {
+		n.Outside, n.Shift = short(outside, shortNames), nameHeight
+		n.Height += nameHeight
+	}
 	doing := ""
 	if n.Uses, doing = usesOf(o.Activity, pipStep*pipsInRow-(pipStep-pipSize)); len(n.Uses) > 0 {
 		n.Height += useHeight
 	}
 	words := []string{o.Name, numeral.Plural(o.Tasks, "task"), tones[n.Tone].text}
+	words = slices.Insert(words, 1, o.Names...)
 	if r := m.rateOf(o.Name); r.known {
 		n.Rate = rateText(r.work(o.Kind == spout))
 		words = append(words, n.Rate)

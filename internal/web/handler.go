@@ -35,6 +35,8 @@ type Source interface {
 	Describe(ctx context.Context, name string) (*cluster.Description, error)
 	// Explain returns the newest events of a topology, at most limit; "" is the cluster.
 	Explain(ctx context.Context, name string, limit int) (*cluster.ExplainReply, error)
+	// History returns the last hour of a topology; nil if none is recorded.
+	History(ctx context.Context, name string) (*cluster.History, error)
 }
 
 // A Page serves the pages.

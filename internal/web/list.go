@@ -18,7 +18,7 @@ const (
 // A card is a topology in the overview.
 type card struct {
 	*view.Summary
-	Rate   string // at which its spouts emit; "": unknown
+	Rate   string // at which its spouts read; "": unknown
 	Spouts []progress
 }
 
@@ -61,7 +61,7 @@ func (m *moment) throughput() string {
 			if !r.known {
 				return ""
 			}
-			sum += r.emitted
+			sum += r.read
 		}
 	}
 	return rateText(sum)

@@ -20,7 +20,11 @@ type topologyPage struct {
 	*moment
 	Tab        string
 	Tabs       []tab
-	Graphs     []graph
+	View       graphView
+	Drawing    drawing
+	Foldable   int  // operators; they are folded unless View says otherwise
+	FoldedTone tone // the worst of these
+	Plots      []plot
 	Operators  []operatorRow
 	Recoveries []incident
 	Events     []view.Event
@@ -48,13 +52,18 @@ type progress struct {
 	Name        string
 	Done, Total int64
 	Percent     int64
-	Lag         *int64 // of the task that is furthest behind; nil: unknown, or the input has an end
+	Lag         string // of the task that is furthest behind; "": unknown, or the input has an end
+	Several     bool   // tasks have a lag
 }
 
 func (h *Page) topology(w http.ResponseWriter, r *http.Request, m *moment) error {
 	p := topologyPage{head: head{Title: m.Topology.Name, Trail: []link{{"/", "Topologies"}}}, moment: m}
-	if err := p.open(r.URL.Query().Get("tab")); err != nil {
+	p.View = graphViewOf(r.URL.Query())
+	if err := p.open(p.View.Tab); err != nil {
 		return err
+	}
+	if p.Tab == "" {
+		p.Plots = sourcePlots(h.watched.history(r.Context(), m.Topology.Name), &m.Topology)
 	}
 	if p.Tab == "state" && h.states.readable() {
 		p.Lookup = h.lookUp(r, &p)
@@ -136,17 +145,22 @@ func (m *moment) line(operator string) string {
 // spouts returns how far the spouts are that know the length of their input, or how much of it they have not read.
 func (m *moment) spouts() (all []progress) {
 	for i := range m.Topology.Operators {
-		p := progress{Name: m.Topology.Operators[i].Name}
+		o := &m.Topology.Operators[i]
+		p := progress{Name: o.Name}
+		var lags []int64
 		for _, t := range m.tasks[p.Name] {
 			p.Done, p.Total = p.Done+t.Done, p.Total+t.Total
-			if t.Lag != nil && (p.Lag == nil || *t.Lag > *p.Lag) {
-				p.Lag = t.Lag
+			if t.Lag != nil {
+				lags = append(lags, *t.Lag)
 			}
+		}
+		if len(lags) > 0 {
+			p.Lag, p.Several = lagText(slices.Max(lags), o.LagUnit), len(lags) > 1
 		}
 		if p.Total > 0 {
 			p.Percent = p.Done * 100 / p.Total
 		}
-		if p.Total > 0 || p.Lag != nil {
+		if p.Total > 0 || p.Lag != "" {
 			all = append(all, p)
 		}
 	}
@@ -162,6 +176,7 @@ type operatorPage struct {
 	All        int // tasks; Rows has the first of them
 	Recoveries []incident
 	Streams    []stream
+	Plots      []plot
 	Skew       string
 	ByKey      bool     // it reads a stream by key
 	Keys       *hotKeys // nil: they were not asked for
@@ -217,6 +232,7 @@ func (h *Page) operator(w http.ResponseWriter, r *http.Request, m *moment) error
 	}
 	p := operatorPage{head: head{Title: name, Trail: []link{{"/", "Topologies"}, {pathOf(m.Topology.Name), m.Topology.Name}}}, moment: m, All: len(m.tasks[name])}
 	p.Row = m.row(o)
+	p.Plots = plotsOf(h.watched.history(r.Context(), m.Topology.Name), o)
 	times := map[msgid.Alias]*view.TaskTime{}
 	for i := range m.time.Tasks {
 		times[m.time.Tasks[i].Task] = &m.time.Tasks[i]

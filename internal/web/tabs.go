@@ -49,13 +49,24 @@ func (p *topologyPage) open(name string) error {
 func (p *topologyPage) overview() {
 	p.recoveries()
 	for i := range p.Topology.Operators {
-		p.Operators = append(p.Operators, p.row(&p.Topology.Operators[i]))
+		o := &p.Topology.Operators[i]
+		if !p.Drawing.folded[o.Name] {
+			p.Operators = append(p.Operators, p.row(o))
+		}
 	}
 	p.Spouts = p.spouts()
 }
 
 func (p *topologyPage) recoveries() {
-	p.Graphs, p.Recoveries = drawn(p.moment), incidentsOf(p.events, "")
+	folded := p.foldable()
+	p.Foldable, p.FoldedTone = len(folded), done
+	for name := range folded {
+		p.FoldedTone = min(p.FoldedTone, worst(p.tasks[name]))
+	}
+	if p.View.AllSteps {
+		folded = nil
+	}
+	p.Drawing, p.Recoveries = drawn(p.moment, folded), incidentsOf(p.events, "")
 }
 
 func (p *topologyPage) otherEvents() {

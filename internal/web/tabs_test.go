@@ -32,6 +32,10 @@ func (c *changing) Explain(ctx context.Context, name string, limit int) (*cluste
 	return c.Load().Explain(ctx, name, limit)
 }
 
+func (c *changing) History(ctx context.Context, name string) (*cluster.History, error) {
+	return c.Load().History(ctx, name)
+}
+
 // shaken returns a topology whose 30 tasks of count were all lost a number of times, once a minute.
 func shaken(incidents int) *source {
 	s := big(30)

@@ -28,7 +28,7 @@ func (m *moment) tally(consumed, emitted uint64, marks status.Marks) tally {
 // strategy's own operator follows, or the end of an input.
 func (m *moment) hasMarks() bool {
 	return m.timed() || len(m.Tasks) == 0 ||
-		slices.ContainsFunc(m.Topology.Operators, func(o view.Operator) bool { return o.Kind == "system" }) ||
+		slices.ContainsFunc(m.Topology.Operators, func(o view.Operator) bool { return o.Kind == system }) ||
 		slices.ContainsFunc(m.Tasks, func(t view.Task) bool { return t.State == "finishing" || t.State == "complete" })
 }
 

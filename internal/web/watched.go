@@ -9,6 +9,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/view"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/msgid"
 )
 
@@ -49,6 +50,9 @@ type watch struct {
 	events *cluster.ExplainReply
 	read   time.Time // when events were
 	heals  uint64    // recoveries then
+
+	history     *cluster.History
+	historyRead time.Time
 }
 
 // A moment is a topology as the commands show it, with rates.
@@ -72,21 +76,21 @@ type counts struct {
 }
 
 type count struct {
-	at                time.Time // by the clock of its worker
-	consumed, emitted uint64    // without marks
-	marks             uint64
+	at time.Time // by the clock of its worker
+	status.Work
 }
 
 // A rate is in tuples a second.
 type rate struct {
 	known             bool
 	consumed, emitted float64
+	read              float64 // records, of a spout
 }
 
-// work is what a task does: a spout emits, any other consumes.
+// work is what a task does: a spout reads, any other consumes.
 func (r rate) work(spout bool) float64 {
 	if spout {
-		return r.emitted
+		return r.read
 	}
 	return r.consumed
 }
@@ -193,8 +197,7 @@ func (w *watch) measure(m *moment) {
 		at := heard[slot{t.Supervisor, t.Slot}]
 		// A task counts 0 until it has read its log. A rate since then would include its whole history.
 		if loading := (toneOf(t) == back || toneOf(t) == lost) && t.Consumed+t.Emitted == 0; !at.IsZero() && !loading {
-			its := without(t.Consumed, t.Emitted, t.Marks)
-			now.tasks[t.Task] = count{at, its.Consumed, its.Emitted, t.ConsumedMarks + t.EmittedMarks}
+			now.tasks[t.Task] = count{at, status.WorkOf(t.Consumed, t.Emitted, t.ProcessReadRecords, t.Marks)}
 		}
 	}
 	w.counts = slices.DeleteFunc(w.counts, func(c counts) bool { return c.instance != now.instance || m.at.Sub(c.at) > forgetAfter })
@@ -216,16 +219,18 @@ func ratesOf(earlier []counts, now *counts) map[msgid.Alias]rate {
 		was, known := count{}, false
 		for i := 0; i < len(earlier) && !known; i++ {
 			was, known = earlier[i].tasks[task]
-			known = known && was.marks <= c.marks // a restored task may have forgotten marks, which would count as new tuples
+			known = known && c.Follows(was.Work)
 		}
 		seconds := c.at.Sub(was.at).Seconds()
 		if !known || seconds <= 0 {
 			continue
 		}
-		since := func(now, was uint64) float64 { // a task that is being restored counts less for a moment
-			return float64(now-min(now, was)) / seconds
+		rates[task] = rate{
+			known:    true,
+			consumed: float64(c.ConsumedSince(was.Work)) / seconds,
+			emitted:  float64(c.EmittedSince(was.Work)) / seconds,
+			read:     float64(c.ReadSince(was.Work)) / seconds,
 		}
-		rates[task] = rate{true, since(c.consumed, was.consumed), since(c.emitted, was.emitted)}
 	}
 	return rates
 }
@@ -249,7 +254,7 @@ const spout = "spout"
 func (m *moment) rateOf(operator string) (sum rate) {
 	for _, t := range m.tasks[operator] {
 		r := m.rates[t.Task]
-		sum = rate{sum.known || r.known, sum.consumed + r.consumed, sum.emitted + r.emitted}
+		sum = rate{sum.known || r.known, sum.consumed + r.consumed, sum.emitted + r.emitted, sum.read + r.read}
 	}
 	return sum
 }

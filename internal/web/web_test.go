@@ -29,6 +29,7 @@ type source struct {
 	list   cluster.ListReply
 	topo   cluster.Description
 	events cluster.ExplainReply
+	hour   *cluster.History
 }
 
 func (s *source) List(context.Context) (*cluster.ListReply, error) { return &s.list, nil }
@@ -43,6 +44,8 @@ func (s *source) Describe(_ context.Context, name string) (*cluster.Description,
 func (s *source) Explain(context.Context, string, int) (*cluster.ExplainReply, error) {
 	return &s.events, nil
 }
+
+func (s *source) History(context.Context, string) (*cluster.History, error) { return s.hour, nil }
 
 // hostile is what a topology would have to say to run script in the browser of whoever looks at it.
 const hostile = "\x1b[31m\u202e'\"></title></svg></p><img src=x onerror=window.ran=1><script>window.ran=1</script><a href=javascript:window.ran=1>{{.}}"
@@ -87,10 +90,11 @@ func TestHostile(t *testing.T) {
 	browser := browsertest.Start(t)
 	s := &source{}
 	fill(reflect.ValueOf(s).Elem().Field(0).Addr().Elem())
-	for _, v := range []any{&s.list, &s.topo, &s.events} {
+	for _, v := range []any{&s.list, &s.topo, &s.events, &s.hour} {
 		fill(reflect.ValueOf(v).Elem())
 	}
-	task := msgid.Alias{Operator: hostile} // the operator's first
+	s.topo.Record.Spec.Operators[0].Internal, s.topo.Record.Spec.Operators[0].System = false, false // or it is folded
+	task := msgid.Alias{Operator: hostile}                                                          // the operator's first
 	for i := range s.topo.Workers {
 		s.topo.Workers[i].Tasks = []msgid.Alias{task}
 		s.topo.Workers[i].Heartbeat.Tasks[0].Alias = task

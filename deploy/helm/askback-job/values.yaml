@@ -41,13 +41,19 @@ backup:
   keep: 24 # 0: all
   # What a pod does that finds backups and no log: "refuse" to start, "resume" from the newest, or start "empty".
   ifLost: refuse
-  # With "resume", the sinks that may repeat their output since the backup. It has no effect while the pod has its log.
+  # "resume" repeats output since the backup, and skips input that is gone. If this lists sinks, it only lets those repeat.
   writeAgain: []
+
+# Replaces the job's state, once for each value: a savepoint (s3://… or a path in volumeMounts), or "empty:LABEL".
+# Sinks repeat their output since then, and input that is gone is lost. The value can stay.
+restoreFrom: ""
 
 # How long a drain may take. The pod's grace period is 30 s longer.
 drainSeconds: 60
-# Keep a copy of the program on the volume, so that a new image can follow one that was killed.
+# Keep a copy of the program and its settings on the volume, so that a new image or environment can follow a kill.
 keepProgram: true
+# How long a job that has failed stays up, not Ready, with its web UI and metrics. Then it exits, and is restarted.
+stayUpSeconds: 0
 # true drains the job and removes its pod. The volume stays.
 stopped: false
 

@@ -28,6 +28,13 @@
 // thing only: how soon old snapshots may be purged. With Power stated for a server without that setting, a power cut may
 // take the only snapshot that purging has left.
 //
+// # Damage
+//
+// A server passes over an entry whose checksum is wrong, or cuts its file off there. With several replicas a reading
+// takes what one lacks from the others, also if that one leads: see replicas.go. With one, a hole shows in the records
+// themselves, and Last refuses a task whose newest entries are known to be lost: see loss.go. The party that has made
+// a log calls Audit at intervals, unless it can check the server's files itself.
+//
 // # The caller's duties
 //
 // The connection belongs to the caller. Give it options under which a dead server is noticed soon, and unlimited
@@ -50,5 +57,6 @@
 //
 // A denied publish gets no answer, so missing permissions show as ErrUnknown here and as an asynchronous error of the
 // connection. A log needs to publish to prefix.topology.log.> and to $JS.API.STREAM.INFO, .CREATE, .PURGE, .MSG.GET and
-// $JS.API.DIRECT.GET of its stream, and to receive on its inbox. In a domain these begin with $JS.domain.API.
+// $JS.API.DIRECT.GET of its stream, and to receive on its inbox. Audit also needs .UPDATE, and with several replicas
+// .LEADER.STEPDOWN. In a domain these begin with $JS.domain.API.
 package natslog

@@ -83,6 +83,8 @@ func (l *Log) Relabel(ctx context.Context, to Label) error {
 
 // updateMetadata edits the stream's metadata as they are now. Last is the position of its newest entry.
 func (l *Log) updateMetadata(ctx context.Context, edit func(m map[string]string, last uint64)) error {
+	l.editing.Lock()
+	defer l.editing.Unlock()
 	ctx, cancel := l.limit(ctx)
 	defer cancel()
 	s, err := l.js.Stream(ctx, l.name)
@@ -94,6 +96,9 @@ func (l *Log) updateMetadata(ctx context.Context, edit func(m map[string]string,
 	}
 	if err != nil {
 		return fmt.Errorf("update the metadata of stream %s: %w", l.name, l.failure(err))
+	}
+	if l.opt.OnMetadata != nil {
+		l.opt.OnMetadata()
 	}
 	return nil
 }

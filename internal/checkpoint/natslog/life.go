@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
@@ -29,6 +30,8 @@ type Life struct {
 	History string `json:"history,omitempty"`
 	// From is the ID of the savepoint file that the state has begun from.
 	From string `json:"from,omitempty"`
+	// Moved is when the state has last begun from a savepoint; zero: never, or before format 8.
+	Moved time.Time `json:"moved,omitzero"`
 	// Start is there until each task has a snapshot that a power cut leaves.
 	Start *Start `json:"start,omitempty"`
 	// Point is the restore point; nil: there is none.
@@ -37,10 +40,16 @@ type Life struct {
 	Before []savepoint.Point `json:"before,omitempty"`
 	// Spent has the user's choices that have had their effect, each as often as it has.
 	Spent []string `json:"spent,omitempty"`
+	// Lapsed has those of them that the last start was without.
+	Lapsed []string `json:"lapsed,omitempty"`
+	// Stuck is set if the last run has failed for a cause that a restore mends.
+	Stuck bool `json:"stuck,omitempty"`
 	// Stores has the ID of each store that may exist. It is noted before the store is made.
 	Stores []string `json:"stores,omitempty"`
 	// Stop is as it was noted. Log.Stopped tells whether it holds.
 	Stop Stop `json:"stop,omitzero"`
+	// Damage is what the entries have lost; "": nothing. No task may be restored from them then.
+	Damage string `json:"damage,omitempty"`
 }
 
 // A Start is a savepoint.Start, with the ID of its store; "": savepoint.Empty.
@@ -49,6 +58,7 @@ type Start struct {
 	Choices     savepoint.Choices `json:"choices,omitzero"`
 	Incarnation msgid.Incarnation `json:"incarnation"`
 	Flush       bool              `json:"flush,omitempty"` // it has tuples in flight
+	Skips       []string          `json:"skips,omitempty"` // those of them that the user has given up
 }
 
 // A Stop is a clean end of a run.
@@ -104,6 +114,9 @@ func (l *Log) NoteStop(ctx context.Context, stop Stop) (err error) {
 // Stopped returns the stop that is noted, or none if the log has gone on or back since.
 func (l *Log) Stopped(ctx context.Context) (Stop, error) {
 	stop := l.Life().Stop
+	if l.Life().Damage != "" { // whoever has noted that has also compared the positions
+		return stop, nil
+	}
 	if stop.At == 0 {
 		return Stop{Drained: stop.Drained}, nil
 	}
@@ -204,9 +217,10 @@ func Local(ctx context.Context, nc *nats.Conn) (all []Options, err error) {
 	js := jsapi.Client(nc, "")
 	list := js.ListStreams(ctx)
 	for s := range list.Info() {
-		parts := strings.Split(strings.Join(s.Config.Subjects, " "), ".")
-		if m := s.Config.Metadata; len(parts) == 4 && s.Config.Name == StreamName(parts[0], parts[1]) && m[planKey] != "" && m[stored.Key] != "" {
-			all = append(all, Options{Prefix: parts[0], Topology: parts[1], Attach: true})
+		c := s.Config
+		topology := TopologyOf(c.Name, c.Subjects)
+		if topology != "" && c.Metadata[planKey] != "" && c.Metadata[stored.Key] != "" {
+			all = append(all, Options{Prefix: strings.TrimSuffix(c.Name, "-"+topology), Topology: topology, Attach: true})
 		}
 	}
 	if err := list.Err(); err != nil {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -32,6 +33,8 @@ type Log struct {
 
 	stream   streamFacts
 	sync     syncMarks
+	witness  witness
+	editing  sync.Mutex // held while the metadata are read and written back
 	patience patience
 	window   jsapi.Window
 	readers  chan struct{} // has one for each file that is being read
@@ -60,6 +63,7 @@ func attach(nc *nats.Conn, opt Options) (*Log, error) {
 func newLog(nc *nats.Conn, js jetstream.JetStream, opt Options) *Log {
 	l := &Log{nc: nc, js: js, opt: opt, name: StreamName(opt.Prefix, opt.Topology), readers: make(chan struct{}, filesAtOnce)}
 	l.sync.init(nc, opt)
+	l.witness = witness{turn: make(chan struct{}, 1), passed: map[msgid.Alias]passed{}}
 	l.stream.label = Label{Format: stored.Format, Plan: opt.Plan, Messages: opt.Plan, Layout: opt.Layout, Program: opt.Program}
 	if opt.Plan == 0 { // nimbus makes it for a program of any release, whose rules the topology's record names
 		l.stream.label.Format = stored.Shared
@@ -102,6 +106,8 @@ func (l *Log) Append(ctx context.Context, alias msgid.Alias, expect checkpoint.P
 		err = jsapi.Decode(reply, &ack)
 	}
 	switch {
+	case err != nil && l.overlooked(err, expect):
+		return fail(fmt.Errorf("%w (%w)", l.requestError(ctx, err), checkpoint.ErrOverlooked))
 	case err != nil:
 		return fail(l.requestError(ctx, err))
 	case ack.Stream != l.name:

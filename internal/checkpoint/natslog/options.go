@@ -40,6 +40,8 @@ type Options struct {
 	MaxBytes int64
 	// Metadata are added to those of the stream when it is made.
 	Metadata map[string]string
+	// OnMetadata is called after each change of the stream's metadata, before the change is relied on.
+	OnMetadata func()
 	// Attach leaves the making of the stream to another party: Open and Reopen fail with checkpoint.ErrGone while there is
 	// none.
 	Attach bool

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -15,6 +16,7 @@ import (
 
 // Read implements checkpoint.Log. It asks for entries in batches, which any replica may serve, and any mirror of the
 // stream; then, unless the only replica has served the last, it asks the leader for those that may be missing.
+// What one replica passes over is taken from the others: see replicas.go.
 func (l *Log) Read(ctx context.Context, alias msgid.Alias, from, to checkpoint.Pos, yield func(checkpoint.Entry) error) error {
 	least, most := firstBatch, lastBatch
 	if _, _, ok := checkpoint.FileOf(alias); ok {
@@ -36,12 +38,26 @@ func (l *Log) Read(ctx context.Context, alias msgid.Alias, from, to checkpoint.P
 // read asks for batches that grow from least to most bytes.
 func (l *Log) read(ctx context.Context, subject string, next, to uint64, least, most int, yield func(checkpoint.Entry) error) error {
 	direct, replicas := l.stream.get()
-	take := func(e checkpoint.Entry) error {
-		if uint64(e.Pos) > to {
-			return checkpoint.ErrStop
+	take := func(e entry) error {
+		for ahead := []entry{e}; len(ahead) > 0; {
+			e = ahead[len(ahead)-1]
+			missed, err := l.passedOver(ctx, subject, next, e)
+			if err != nil {
+				return l.readError(err)
+			}
+			if missed.Pos != 0 {
+				ahead = append(ahead, missed)
+				continue
+			}
+			if uint64(e.Pos) > to {
+				return checkpoint.ErrStop
+			}
+			ahead, next = ahead[:len(ahead)-1], uint64(e.Pos)+1
+			if err := yield(e.Entry); err != nil {
+				return err
+			}
 		}
-		next = uint64(e.Pos) + 1
-		return yield(e)
+		return nil
 	}
 	sure := false // that the stream itself has said where it ends
 	size := least
@@ -73,35 +89,56 @@ func (l *Log) read(ctx context.Context, subject string, next, to uint64, least, 
 		}
 	}
 	for next <= to && (!sure || replicas > 1) {
-		e, err := l.reading(ctx, jsapi.Query{Seq: next, NextFor: subject})
+		e, err := l.anywhere(ctx, jsapi.Query{Seq: next, NextFor: subject})
 		if err != nil {
 			return l.readError(err)
 		}
 		if e.Pos == 0 {
 			break
 		}
-		if err := take(e.Entry); err != nil {
+		if err := take(e); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// Last implements checkpoint.Log.
+// Last implements checkpoint.Log. Each restore begins with it, so it fails with a checkpoint.DamagedError if the
+// newest entry of a task is known to be lost: nothing in the other entries would show that.
 func (l *Log) Last(ctx context.Context, alias msgid.Alias) (checkpoint.Entry, error) {
+	if _, _, file := checkpoint.FileOf(alias); file {
+		e, err := l.last(ctx, alias)
+		return e.Entry, err
+	}
+	e, err := l.newest(ctx, alias)
+	for err == nil {
+		verdict := l.checkNewest(ctx, alias, e)
+		if verdict == nil {
+			return e.Entry, nil
+		}
+		if !errors.Is(verdict, checkpoint.ErrDamaged) {
+			return checkpoint.Entry{}, verdict
+		}
+		judged := e.Pos
+		e, err = l.newest(ctx, alias) // a task that runs may have appended what the evidence names
+		if err == nil && e.Pos == judged {
+			err = verdict
+		}
+	}
+	return checkpoint.Entry{}, err
+}
+
+// last returns the last entry of an alias that the servers find.
+func (l *Log) last(ctx context.Context, alias msgid.Alias) (e entry, err error) {
 	direct, replicas := l.stream.get()
-	var e checkpoint.Entry
-	var err error
 	if direct && replicas == 1 {
 		e, err = l.lastDirect(ctx, l.subject(alias))
 	}
 	if err == nil && e.Pos == 0 {
-		var last entry
-		last, err = l.reading(ctx, jsapi.Query{LastFor: l.subject(alias)})
-		e = last.Entry
+		e, err = l.anywhere(ctx, jsapi.Query{LastFor: l.subject(alias)})
 	}
 	if err != nil {
-		return checkpoint.Entry{}, l.readError(err)
+		return entry{}, l.readError(err)
 	}
 	return e, nil
 }
@@ -129,7 +166,7 @@ func (l *Log) batchCount() uint64 { return uint64(min(16<<10, max(1, l.nc.Opts.S
 
 // readBatch asks for a batch of entries, and reports whether there may be more. It also ends, with more, when an
 // entry of the batch was dropped on the way. The time limit is for each entry.
-func (l *Log) readBatch(ctx context.Context, ask jsapi.Query, take func(checkpoint.Entry) error) (more bool, err error) {
+func (l *Log) readBatch(ctx context.Context, ask jsapi.Query, take func(entry) error) (more bool, err error) {
 	ctx, cancel := l.connected(context.WithCancel(ctx))
 	defer cancel()
 	for m, err := range l.window.Batch(ctx, l.api(), ask, l.timeout(ctx)) {
@@ -141,7 +178,7 @@ func (l *Log) readBatch(ctx context.Context, ask jsapi.Query, take func(checkpoi
 		case m.Stream != l.name:
 			return false, errMirror
 		}
-		if err := take(checkpoint.Entry{Pos: checkpoint.Pos(m.Seq), Data: m.Data}); err != nil {
+		if err := take(entryOf(m)); err != nil {
 			return false, err
 		}
 	}
@@ -149,7 +186,7 @@ func (l *Log) readBatch(ctx context.Context, ask jsapi.Query, take func(checkpoi
 }
 
 // lastDirect asks any server for the last entry of a subject. Its Pos is 0 if there is none, or a mirror has answered.
-func (l *Log) lastDirect(ctx context.Context, subject string) (checkpoint.Entry, error) {
+func (l *Log) lastDirect(ctx context.Context, subject string) (entry, error) {
 	ctx, cancel := l.limit(ctx)
 	defer cancel()
 	var m jsapi.Message
@@ -158,9 +195,9 @@ func (l *Log) lastDirect(ctx context.Context, subject string) (checkpoint.Entry,
 		m, err = jsapi.Direct(reply)
 	}
 	if m.Stream != l.name {
-		return checkpoint.Entry{}, l.unheard(ctx, err)
+		return entry{}, l.unheard(ctx, err)
 	}
-	return checkpoint.Entry{Pos: checkpoint.Pos(m.Seq), Data: m.Data}, nil
+	return entryOf(m), nil
 }
 
 // An entry is one of the log, as the stream has it.
@@ -168,6 +205,17 @@ type entry struct {
 	checkpoint.Entry
 	subject string
 	at      time.Time // when the server got it, by its clock
+	// follows is the alias's entry before it, as compare-and-set has confirmed; 0: there was none. It is
+	// checkpoint.End for an entry that was appended anywhere.
+	follows checkpoint.Pos
+}
+
+func entryOf(m jsapi.Message) entry {
+	follows, err := strconv.ParseUint(m.Header.Get(expectHeader), 10, 64)
+	if err != nil {
+		follows = uint64(checkpoint.End)
+	}
+	return entry{checkpoint.Entry{Pos: checkpoint.Pos(m.Seq), Data: m.Data}, m.Subject, m.Time, checkpoint.Pos(follows)}
 }
 
 // fromLeader asks the stream's leader for one entry. Its Pos is 0 if there is none.
@@ -197,7 +245,7 @@ func (l *Log) get(ctx context.Context, req jsapi.Query, request func(context.Con
 	api := l.api()
 	api.Request = request
 	m, err := api.Get(ctx, req)
-	return entry{checkpoint.Entry{Pos: checkpoint.Pos(m.Seq), Data: m.Data}, m.Subject, m.Time}, l.unheard(ctx, err)
+	return entryOf(m), l.unheard(ctx, err)
 }
 
 // unheard is requestError for a question, which changes nothing; nil stays nil.

@@ -25,6 +25,9 @@ func (l *Log) Synced(ctx context.Context, alias msgid.Alias, at checkpoint.Pos) 
 		return false, nil
 	}
 	e, err := l.fromLeader(ctx, jsapi.Query{Seq: uint64(at)})
+	if err == nil && e.Pos == 0 { // else a damaged leader would stop all purging
+		e, err = l.fromReplicas(ctx, jsapi.Query{Seq: uint64(at)})
+	}
 	if err != nil {
 		return false, l.readError(err)
 	}

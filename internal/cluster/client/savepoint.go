@@ -177,10 +177,7 @@ func (c *Client) upload(ctx context.Context, file savepoint.File, store cluster.
 	if err := send(ctx); err != nil {
 		return err
 	}
-	_, err = savepoint.Copy(ctx, file, func(ctx context.Context, block []byte) error {
-		if len(block) > most {
-			return fmt.Errorf("it has a block of %d bytes: raise the max_payload of the NATS servers to %d or more", len(block), 2*len(block))
-		}
+	_, err = savepoint.Copy(ctx, savepoint.Resized(file, most), func(ctx context.Context, block []byte) error {
 		if held+len(block) > most {
 			if err := send(ctx); err != nil {
 				return err

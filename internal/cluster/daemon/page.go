@@ -62,3 +62,8 @@ func (p *page) Describe(ctx context.Context, name string) (*cluster.Description,
 func (p *page) Explain(ctx context.Context, name string, limit int) (*cluster.ExplainReply, error) {
 	return answer(p, func(c *client.Client) (*cluster.ExplainReply, error) { return c.Explain(ctx, name, limit) })
 }
+
+// History implements web.Source.
+func (p *page) History(ctx context.Context, name string) (*cluster.History, error) {
+	return answer(p, func(c *client.Client) (*cluster.History, error) { return c.History(ctx, name) })
+}

@@ -35,8 +35,9 @@ const (
 // local run on the same servers has logs of the same form.
 const logOwnerKey = "askback.cluster"
 
-// keepLogs makes missing task logs and deletes orphans.
+// keepLogs makes missing task logs, deletes orphans, and begins the audits.
 func (t *term) keepLogs(ctx context.Context) {
+	t.group.Go(func() { t.auditLogs(ctx) })
 	var cleaned time.Time
 	for swept := (time.Time{}); retry.Sleep(ctx, beat.Within(logsEvery)) == nil; {
 		if time.Since(cleaned) >= min(programsEvery, t.cfg.KeepPrograms) {
@@ -149,6 +150,8 @@ func (t *term) taskLog(ctx context.Context, who sender, q *cluster.TaskLogReques
 
 // resizeLog changes the limit of a log. One that holds more than the limit takes nothing until it has been purged.
 func (t *term) resizeLog(ctx context.Context, i cluster.Instance, size int64) error {
+	t.editing.Lock()
+	defer t.editing.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, logTimeout)
 	defer cancel()
 	stream, err := t.js.Stream(ctx, natslog.StreamName(string(t.subjects), string(i)))

@@ -30,6 +30,8 @@ type Nimbus struct {
 	leading atomic.Pointer[term]      // nil: it does not lead
 	barred  atomic.Pointer[barred]    // why no nimbus could lead; nil: there was no reason yet
 	probing sync.Mutex                // one Health at a time: a flood of them takes one place in the loop's queue
+
+	editing sync.Mutex // held while the settings of a task log are read and written back
 }
 
 // New returns a nimbus. Run starts it.

@@ -83,6 +83,6 @@ func (t *term) checkPoints(ctx context.Context, r *cluster.Record, restore bool)
 	defer cancel()
 	lag := natslog.SyncLag(natslog.Durability(r.Durability), t.cfg.SyncInterval)
 	ids, err := natsstore.Needless(limited, t.nc, t.nameOf(core.Store{Topology: r.Spec.Name}), all, lag, restore)
-	t.enqueueWait(ctx, func(context.Context) { t.PointsNeedless(r.Spec.Name, ids) })
+	t.enqueueWait(ctx, func(context.Context) { t.PointsNeedless(r, ids) })
 	return err
 }

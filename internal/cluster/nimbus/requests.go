@@ -33,12 +33,16 @@ func (t *term) list(context.Context, sender, *struct{}) (*cluster.ListReply, err
 	return l, nil
 }
 
-func (t *term) describe(_ context.Context, _ sender, q *cluster.NameRequest) (*cluster.Description, error) {
+func (t *term) describe(_ context.Context, _ sender, q *cluster.DescribeRequest) (*cluster.Description, error) {
 	d, err := t.Core.Describe(time.Now(), q.Name)
-	if err == nil {
-		d.Build = build.Current()
+	if err != nil {
+		return nil, err
 	}
-	return d, err
+	d.Build = build.Current()
+	if q.History && t.histories[q.Name] != nil {
+		d.History = t.histories[q.Name].History()
+	}
+	return d, nil
 }
 
 // explain answers with the events of a topology. A killed one can still be explained, by its instance.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/cluster/history"
 	"github.com/askback/askback/internal/cluster/nimbus/core"
 	"github.com/askback/askback/internal/cluster/nimbus/loop"
 )
@@ -51,6 +52,8 @@ type term struct {
 	full       func() bool         // reports whether the store has refused the last renewal of the lease
 	store      cluster.StoreStatus // as it was seen last; belongs to the loop
 	incomplete map[string][]string // of keepLogs: the streams of which a server had no complete copy, by server
+
+	histories map[string]*history.Recorder // by topology; belongs to the loop
 }
 
 // A step is executed by the loop.
@@ -151,6 +154,8 @@ func (t *term) follow(ctx context.Context) {
 	defer t.nc.RemoveStatusListener(connection)
 	t.looks = time.NewTimer(0)
 	defer t.looks.Stop()
+	samples := time.NewTicker(history.Interval)
+	defer samples.Stop()
 	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
@@ -168,6 +173,8 @@ func (t *term) follow(ctx context.Context) {
 			t.look(ctx)
 		case <-t.answers:
 			t.onAnswer(ctx)
+		case <-samples.C:
+			t.sample(time.Now())
 		}
 	}
 	// Requests that came too late are refused, and sent again to the next leader.

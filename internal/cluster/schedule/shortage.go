@@ -9,7 +9,7 @@ import (
 // shortages describes the unmet requests of the topology.
 func (j *job) shortages() (all []Shortage) {
 	if j.refused != "" {
-		all = append(all, Shortage{Topology: j.Name, Reason: j.refused})
+		all = append(all, Shortage{Topology: j.Name, Reason: j.refused, Refused: true})
 	}
 	switch wanted := min(j.limit, len(j.Tasks)); {
 	case len(j.waiting) > 0:

@@ -78,6 +78,7 @@ type Shortage struct {
 	Topology string
 	Waiting  []msgid.Alias // the tasks that run nowhere; none if there are merely fewer workers than asked for
 	Reason   string        // what is missing, and the remedy
+	Refused  bool          // the topology has asked to be rebalanced, and stays as it is
 }
 
 // Compare orders slots by supervisor, then by number: it returns -1, 0 or +1.

@@ -38,7 +38,7 @@ type Restore struct {
 // A Change is one thing that becomes of the state of a step.
 type Change struct {
 	Step   string `json:"step"`
-	Action string `json:"action"`           // kept, added, removed, dropped, renamed, rescaled, converted, refused, warning
+	Action string `json:"action"`           // kept, added, removed, dormant, dropped, renamed, rescaled, converted, refused, warning
 	Detail string `json:"detail,omitempty"` // of a refusal the reason, with the remedy
 }
 

@@ -16,7 +16,7 @@ type State struct {
 // A StateStep tells what a step can hold: askback state NAME.
 type StateStep struct {
 	Name  string   `json:"name"`
-	Kind  string   `json:"kind,omitempty"` // source, sink, or that of its state, such as count, windows, join or process
+	Kind  string   `json:"kind,omitempty"` // source, sink, dormant, or that of its state, such as count, windows, join or process
 	Tasks int      `json:"tasks"`
 	Keys  []string `json:"keys"`  // how a key is typed
 	Holds []string `json:"holds"` // the parts of its state; none: it keeps no state

@@ -84,6 +84,11 @@ type Operator struct {
 	EmittedTuples  *uint64    `json:"emitted_tuples,omitempty"`
 	Activity       []Activity `json:"activity,omitempty"` // what its tasks do with their time, the largest share first; left out where it is not known: describe has it
 	status.Marks
+
+	Names    []string `json:"display_names,omitempty"` // what its source reads and its sinks write, such as "topic orders"
+	LagUnit  string   `json:"lag_unit,omitempty"`      // of the lag of its tasks, in the plural
+	Internal bool     `json:"internal,omitempty"`      // the program has not declared it: it serves tables, or the strategy
+	FedBy    string   `json:"fed_by,omitempty"`        // of a table: the operator that its rows come from
 }
 
 // An Edge is one subscription.
@@ -216,6 +221,7 @@ func (v *Topology) Operator(name string) *Operator {
 
 func ofOperator(o *cluster.Operator) *Operator {
 	v := &Operator{Name: o.Name, Kind: "bolt", Tasks: o.Parallel, CPUPercent: o.CPU, MemoryBytes: o.Memory}
+	v.Names, v.LagUnit, v.Internal, v.FedBy = o.Names, o.LagUnit, o.Internal, o.FedBy
 	switch {
 	case o.System:
 		v.Kind = "system"

@@ -51,7 +51,7 @@ func SpecOf(plan *topology.Plan, s *strategies.Implementation) *cluster.Spec {
 	for _, o := range plan.Operators {
 		described := cluster.Operator{
 			Name: o.Name, Spout: o.Spout != nil, System: o.System, Parallel: o.Parallel,
-			CPU: o.CPU, Memory: o.Memory, Log: s.Keeps(o), Standby: o.Standby,
+			CPU: o.CPU, Memory: o.Memory, Log: s.Keeps(o), Standby: o.Standby, Display: cluster.Display(o.Display()),
 		}
 		if o.Disk != nil {
 			described.Cache = o.Disk.Memory()

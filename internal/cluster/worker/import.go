@@ -252,6 +252,9 @@ type taskBlocks struct {
 
 // Read implements savepoint.Blocks.
 func (b taskBlocks) Read(ctx context.Context, steps []string) iter.Seq2[[]byte, error] {
+	if len(steps) == 0 { // the heads alone tell nothing of the task's progress
+		return b.from.Read(ctx, steps)
+	}
 	return func(yield func([]byte, error) bool) {
 		r := &reading{steps: steps}
 		b.mu.Lock()

@@ -51,11 +51,29 @@ func places(was, now *Shape, byTag bool) (all []int, placed int) {
 		}
 	}
 	if byTag {
-		sameTag := func(f, g *Field) bool { return f.Tag == cmp.Or(g.Tag, g.Name) && f.Tag != "-" }
+		sameTag := func(f, g *Field) bool {
+			if f.Tag == "" { // no tags were stored, so the field may have its new name already
+				return g.Tag == f.Name && !was.has(g.Name)
+			}
+			return f.Tag == cmp.Or(g.Tag, g.Name) && f.Tag != "-" && was.reuses(f) == now.reuses(g)
+		}
 		match(func(f, g *Field) bool { return f.Name == g.Name && sameTag(f, g) })
 		match(sameTag)
 	}
 	match(func(f, g *Field) bool { return f.Name == g.Name })
 	match(func(f, g *Field) bool { return slices.Contains(g.Aliases, f.Name) })
 	return all, placed
+}
+
+// has reports whether a struct has a field of a name.
+func (s *Shape) has(name string) bool {
+	return slices.ContainsFunc(s.Fields, func(f Field) bool { return f.Name == name })
+}
+
+// reuses reports whether a field of a struct is a new one with the name that another field had first.
+func (s *Shape) reuses(f *Field) bool {
+	if f.Tag != "" && f.Tag != f.Name {
+		return false
+	}
+	return slices.ContainsFunc(s.Fields, func(other Field) bool { return other.Tag == f.Name && other.Name != f.Name })
 }

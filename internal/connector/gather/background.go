@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/msgid"
 )
 
@@ -43,3 +44,6 @@ type SupersededError struct{ By msgid.Incarnation }
 func (e *SupersededError) Error() string {
 	return fmt.Sprintf("incarnation %d of the task has taken over the output", e.By)
 }
+
+// FailureCause implements failure.Causer.
+func (e *SupersededError) FailureCause() failure.Cause { return failure.OutputTaken }

@@ -37,13 +37,12 @@ type Move struct {
 	Void func()
 	// Changed, in TakeOver, has a snapshot follow even if no tuple does. It is nil like Here.
 	Changed func()
-	// Remind has a snapshot follow when some time has passed or a drain begins, even if no tuple
-	// does. Draining reports whether one has begun. Both are nil like Here.
-	Remind   func(after time.Duration)
-	Draining func() bool
-	// Settle and Settling are the same for a drain that a user has asked for, and so not for that of a restore point.
-	Settle   func()
+	// Settling reports whether a drain is under way that a user has asked for, and so not that of a restore
+	// point. Settle has a snapshot follow when one begins, even if no tuple does. Remind does the same, or
+	// sooner if some time has passed. All are nil like Here.
 	Settling func() bool
+	Settle   func()
+	Remind   func(after time.Duration)
 	// Notice is Warn of a Warner for what only this task has met. It is nil like Here.
 	Notice func(text string)
 

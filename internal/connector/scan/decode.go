@@ -11,6 +11,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/format"
 	"github.com/askback/askback/internal/base/sizes"
+	"github.com/askback/askback/internal/base/stack"
 	"github.com/askback/askback/internal/connector/source"
 )
 
@@ -74,7 +75,7 @@ func (s *Scanner[F]) decodeRange(ctx context.Context, d source.Decoder, i, to in
 	running := "the decoder"
 	defer func() {
 		if v := recover(); v != nil { // the same record would do it again after a restart
-			s.spans[i].err = bolt.Permanent(fmt.Errorf("%s panicked: %v\n%s", running, v, debug.Stack()))
+			s.spans[i].err = bolt.Permanent(fmt.Errorf("%s panicked: %v\n%s", running, v, stack.UserFirst(debug.Stack())))
 		}
 	}()
 	for ; i < to; i++ {

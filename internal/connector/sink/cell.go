@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/msgid"
 )
@@ -138,7 +139,11 @@ func (r *Runtime) Refuse(facts string, less bool) error {
 		r.move.Warn(fmt.Sprintf("sink %q goes on by --write-again: %s: %s", step, facts, outcome))
 		return nil
 	}
-	err := bolt.Permanent(fmt.Errorf("sink %q: %w: %s. %s. To go on all the same, give --write-again %[1]s%[5]s: %s", step, what, facts, cause, flags, outcome))
+	err := bolt.Permanent(&failure.Error{
+		Cause:  failure.OutputDiffers,
+		Err:    fmt.Errorf("sink %q: %w: %s. %s", step, what, facts, cause),
+		Remedy: fmt.Sprintf("To go on all the same, give --write-again %s%s: %s", step, flags, outcome),
+	})
 	// The probation has not waited for this. The task must begin, and fail in TakeOver: only then can
 	// it be parked, and leave a savepoint that the flag applies to.
 	if r.Pending.Away && !r.surveyed && !r.OnProbation() {
@@ -156,6 +161,6 @@ func (r *Runtime) predates(cell int, run uint64) bool {
 
 // Replaced is the error of a task whose cell belongs to another start.
 func (r *Runtime) Replaced(where string) error {
-	return bolt.Permanent(fmt.Errorf("sink %q: %w: %s shows that another run of job %q has taken the output over, as a start from a savepoint does. "+
+	return bolt.Permanent(failure.OutputDiffers.Errorf("sink %q: %w: %s shows that another run of job %q has taken the output over, as a start from a savepoint does. "+
 		"Go on with that run, or start from a savepoint with --write-again %[1]s", r.task.Alias.Operator, bolt.ErrOutputExists, where, r.task.Job))
 }

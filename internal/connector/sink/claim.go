@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/msgid"
@@ -125,7 +126,7 @@ func (w *Writer) resume(position string) error {
 		case w.Moved(), p.Moved && (later >= 0 || !w.counted.Empty()):
 			return w.Replaced(fmt.Sprintf("the position of %v, of a run begun at %s,", w.lasting.Alias, began))
 		case later > 0, later == 0 && !w.counted.Empty():
-			return bolt.Permanent(fmt.Errorf("%w: another run of topology %q, begun at %s, has taken over the output of %v: go on with the log of that run",
+			return bolt.Permanent(failure.OutputTaken.Errorf("%w: another run of topology %q, begun at %s, has taken over the output of %v: go on with the log of that run",
 				bolt.ErrOutputExists, w.lasting.Topology, began, w.lasting.Alias))
 		case !w.opt.TakeOver && w.counted.Empty():
 			return bolt.Permanent(fmt.Errorf("%w: an earlier run of topology %q, begun at %s, has written it, and this one would write its values again. "+
@@ -138,7 +139,7 @@ func (w *Writer) resume(position string) error {
 	} else if !w.vacant || !w.Occupied() {
 		return nil
 	}
-	return bolt.Permanent(fmt.Errorf("the output of %v lacks %s, which it had committed: was it put back to an older state, or its position removed? %s",
+	return bolt.Permanent(failure.OutputLost.Errorf("the output of %v lacks %s, which it had committed: was it put back to an older state, or its position removed? %s",
 		w.lasting.Alias, lacks, cmp.Or(w.remedies.Lost, GoOnWith("AtLeastOnce"))))
 }
 

@@ -170,9 +170,5 @@ func (w *Writer) remind() {
 	}
 }
 
-// settling reports a drain in which all is published. Without a goroutine that is any, since each takes the reminder.
-func (w *Writer) settling() bool {
-	return w.draining() && (w.commit.wake == nil || w.move.Settling())
-}
-
-func (r *Runtime) draining() bool { return r.move.Draining != nil && r.move.Draining() }
+// settling reports a drain in which all is published.
+func (r *Runtime) settling() bool { return r.move.Settling != nil && r.move.Settling() }

@@ -2,10 +2,10 @@ package sink
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/connector/gather"
 )
 
@@ -68,8 +68,8 @@ func (t *TwoPhase) Remind(after time.Duration) {
 // on a context of its own. Remind does nothing then.
 func (t *TwoPhase) Unreachable() bool { return t.move.Remind == nil && t.task.Strategy.Name != "" }
 
-// Draining is gather.Move.Draining.
-func (t *TwoPhase) Draining() bool { return t.draining() }
+// Settling is gather.Move.Settling.
+func (t *TwoPhase) Settling() bool { return t.settling() }
 
 // Snapshot implements bolt.Snapshotter. A pending task leaves the output alone.
 func (t *TwoPhase) Snapshot() ([]byte, error) {
@@ -102,7 +102,7 @@ func (t *TwoPhase) Match(where string, own, found Receipt) error {
 	if found.Number < own.Number || found.Number == own.Number && (found.Writer == own.Writer || found.Writer == "" || own.Writer == "") {
 		return nil
 	}
-	return bolt.Permanent(fmt.Errorf("sink %q: %w: %s has transaction %d of task %v from another job, which has gone on from a copy of this log; or it has gone back, as to a replica that lagged. "+
+	return bolt.Permanent(failure.OutputDiffers.Errorf("sink %q: %w: %s has transaction %d of task %v from another job, which has gone on from a copy of this log; or it has gone back, as to a replica that lagged. "+
 		"Go on with the log of that job, or start from a savepoint with --write-again %[1]s",
 		t.task.Alias.Operator, bolt.ErrOutputExists, where, found.Number, t.task.Alias))
 }
@@ -113,7 +113,7 @@ func (t *TwoPhase) Older(facts string) error {
 	if t.Clean() {
 		how = "give"
 	}
-	return bolt.Permanent(fmt.Errorf("sink %q: %w: %s: the log is older than the output, or another job writes there. "+
+	return bolt.Permanent(failure.OutputDiffers.Errorf("sink %q: %w: %s: the log is older than the output, or another job writes there. "+
 		"Go on with the newest log, or keep the output and %s --write-again %[1]s, which writes the later values again",
 		t.task.Alias.Operator, bolt.ErrOutputExists, facts, how))
 }

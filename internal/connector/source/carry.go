@@ -45,7 +45,8 @@ func (r *reader) Leave() ([]byte, error) {
 	return append(kind, at...), err
 }
 
-var errUnlisted = errors.New("only some of its tasks had listed their partitions, so it is not known where the others begin: " +
+// ErrUnlisted refuses to rescale a source before all its tasks have begun.
+var ErrUnlisted = errors.New("only some of its tasks had listed their partitions, so it is not known where the others begin: " +
 	"keep the number of its tasks, and change it when all of them read")
 
 // Enter implements savepoint.Carrier. The task takes the partitions whose groups are its own now, the
@@ -70,7 +71,7 @@ func (r *reader) Enter(left [][]byte, _ bool) error {
 			return err
 		}
 		if i > 0 && was.listed != r.listed {
-			return bolt.Permanent(errUnlisted)
+			return bolt.Permanent(ErrUnlisted)
 		}
 		r.listed, r.final, r.atOnce = was.listed, r.final && was.final, max(r.atOnce, was.atOnce)
 		mine = append(mine, was.share(own, r.self.Parallel)...)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	causes "github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/connector/source/position"
 	"github.com/askback/askback/internal/connector/source/reading"
@@ -170,7 +171,7 @@ func (r *reader) repeatTurn(p *partition, records int, end int64, mark uint64, e
 		r.begin(p)
 	}
 	differs := func(how string, args ...any) error {
-		return bolt.Permanent(fmt.Errorf("%s has changed: before the task was restored it had %d records that ended at offset %d, and now %s. "+
+		return bolt.Permanent(causes.InputGone.Errorf("%s has changed: before the task was restored it had %d records that ended at offset %d, and now %s. "+
 			"Later tasks may have processed them: bring these records back, or "+reading.Restore, r.label(p), records, end, fmt.Sprintf(how, args...)))
 	}
 	if len(p.batches) == 0 {

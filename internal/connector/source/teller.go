@@ -17,6 +17,9 @@ const (
 	tellLast   = 2 * time.Second // how long the end of a task may wait for it
 )
 
+// ErrNotYet is what a Releaser returns that keeps its input a while longer. It is asked again, without a warning.
+var ErrNotYet = errors.New("the input is kept for now")
+
 // A teller passes positions to a Reporter or a Releaser, on a goroutine of its own. The newest count.
 type teller struct {
 	tell func(context.Context, map[string]Position) error // nil: there is nobody to tell
@@ -50,6 +53,9 @@ func (r *reader) pass(t *teller, at []byte) {
 			positions[p.name] = p.at
 		}
 		err := guard.Call(r.self.Alias, func() error { return t.tell(ctx, positions) })
+		if errors.Is(err, ErrNotYet) {
+			return false
+		}
 		if err != nil && !t.fails && task != nil && !errors.Is(ctx.Err(), context.Canceled) {
 			task.Warn(t.what, err)
 		}

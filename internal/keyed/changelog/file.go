@@ -7,6 +7,8 @@ import (
 	"io"
 
 	"github.com/cespare/xxhash/v2"
+
+	"github.com/askback/askback/internal/base/failure"
 )
 
 // An ID names a file among those of its task. No ID is used twice.
@@ -72,7 +74,7 @@ func (n Needs) Has(id ID) bool {
 
 var (
 	// ErrDamaged occurs when a manifest or a stored file is not as it was written.
-	ErrDamaged = errors.New("stored keyed state is damaged")
+	ErrDamaged = failure.New(failure.Damaged, "stored keyed state is damaged")
 	// ErrLocal marks a fault of the local disk: it is full, fails, or has damaged a file. It is an
 	// outage: the task is restored from the stored files when the disk works again.
 	ErrLocal = errors.New("the local disk of keyed state has failed")

@@ -13,4 +13,8 @@
 // A reader has no consumer. It asks the stream's leader how many blocks each step has, fetches so many from any replica,
 // and merges them by their sequence numbers. So it knows when a replica lags, and skips nothing. The readers of one Store share
 // these questions: a process should open a savepoint once.
+//
+// A server passes over a block that is damaged on its disk. With several replicas a reader notices that at once, and
+// asks again until another one answers: see census.go. With one, the blocks' own numbers show it, or the reading ends
+// with ErrGone.
 package natsstore

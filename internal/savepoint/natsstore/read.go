@@ -77,11 +77,13 @@ type cursor struct {
 	fetched, count uint64 // how many it has fetched, of how many
 	last           uint64 // the sequence number of the last one fetched
 	held           []held
+	known          []uint64 // the sequence numbers of the subject's first blocks, by the census
 }
 
 type held struct {
-	seq   uint64
-	block []byte
+	seq     uint64
+	subject string
+	block   []byte
 }
 
 func (s *Store) cursors(steps []string) (all []*cursor) {
@@ -99,6 +101,9 @@ func (s *Store) cursors(steps []string) (all []*cursor) {
 func (s *Store) read(ctx context.Context, cursors []*cursor, yield func([]byte, error) bool) (err error) {
 	for seen := (counts{}); ; {
 		if seen, err = s.countsAfter(ctx, seen); err != nil {
+			return err
+		}
+		if err := s.foretell(ctx, cursors, seen); err != nil {
 			return err
 		}
 		for _, c := range cursors {
@@ -132,17 +137,22 @@ func (s *Store) read(ctx context.Context, cursors []*cursor, yield func([]byte, 
 // fetch gets the next blocks of a cursor, at least one, from any replica. A batch outlasts the
 // deadline of its try while blocks keep coming: those given up would still take up the link.
 func (s *Store) fetch(ctx, try context.Context, c *cursor, bytes int) error {
-	until, _ := try.Deadline()
-	err := s.batch(ctx, c, bytes, time.Until(until)+firstPatience)
+	err := s.batch(ctx, c, bytes, patienceOf(try))
 	if len(c.held) > 0 {
 		return nil
 	}
-	if err == nil || err == jsapi.ErrMore { // a replica that lags, unless the blocks are lost
+	if err == nil || err == jsapi.ErrMore { // a replica that lags or is damaged, unless the blocks are lost
 		if _, err = s.count(try); err == nil {
-			err = errors.New("no replica has the next block")
+			err = errLacks
 		}
 	}
 	return err
+}
+
+// patienceOf returns how long a batch of a try waits for each block.
+func patienceOf(try context.Context) time.Duration {
+	until, _ := try.Deadline()
+	return max(time.Until(until), 0) + firstPatience
 }
 
 func (s *Store) batch(ctx context.Context, c *cursor, bytes int, patience time.Duration) error {
@@ -151,7 +161,10 @@ func (s *Store) batch(ctx context.Context, c *cursor, bytes int, patience time.D
 		if m.Stream != s.name.Stream() {
 			return cmp.Or(err, errors.New("a mirror has answered"))
 		}
-		c.held, c.last, c.fetched = append(c.held, held{m.Seq, m.Data}), m.Seq, c.fetched+1
+		if !s.isNext(c, m.Seq) {
+			break
+		}
+		c.held, c.last, c.fetched = append(c.held, held{m.Seq, m.Subject, m.Data}), m.Seq, c.fetched+1
 		if len(c.held) == ask.Batch {
 			break
 		}
@@ -164,6 +177,7 @@ type counts struct {
 	of           map[string]uint64 // by subject, and by Name.Subjects of all; it does not change
 	all          uint64
 	bytes        int64
+	replicated   bool
 	asked, grown time.Time
 }
 
@@ -203,6 +217,7 @@ func (s *Store) recount(ctx context.Context) error {
 		now, err := s.count(ctx)
 		if err == nil && (now.all > s.counts.all || s.counts.of == nil) {
 			s.counts.of, s.counts.all, s.counts.grown = now.of, now.all, time.Now()
+			s.counts.replicated = now.replicated
 		}
 		return err
 	})
@@ -221,10 +236,13 @@ func (s *Store) count(ctx context.Context) (counts, error) {
 	if c := info.Cluster; c != nil && c.Leader == "" && info.Config.Replicas > 1 { // any replica answers then, however far it lags
 		return counts{}, errors.New("the stream has no leader")
 	}
+	if info.State.Msgs != info.State.LastSeq && info.Config.Replicas > 1 {
+		return s.countByCensus(ctx, info.State.LastSeq)
+	}
 	if info.State.Msgs != info.State.LastSeq {
 		return counts{}, final{fmt.Errorf("%w: %d of its blocks have been removed", ErrGone, info.State.LastSeq-info.State.Msgs)}
 	}
-	c := counts{of: map[string]uint64{}, bytes: int64(info.State.Bytes)}
+	c := counts{of: map[string]uint64{}, bytes: int64(info.State.Bytes), replicated: info.Config.Replicas > 1}
 	for subject, n := range info.State.Subjects {
 		c.of[subject], c.all = n, c.all+n
 	}

@@ -39,6 +39,7 @@ type Store struct {
 
 	asking chan struct{} // its holder owns counts
 	counts counts
+	census census
 	window jsapi.Window
 }
 
@@ -50,7 +51,9 @@ func Open(nc *nats.Conn, name Name) (*Store, error) {
 		return nil, err
 	}
 	js := jsapi.Client(nc, name.Domain)
-	return &Store{nc: nc, js: js, name: name, asking: make(chan struct{}, 1)}, nil
+	s := &Store{nc: nc, js: js, name: name, asking: make(chan struct{}, 1)}
+	s.census = census{turn: make(chan struct{}, 1), of: map[string][]uint64{}}
+	return s, nil
 }
 
 // MaxBlock returns the size of the largest block: half the server's max_payload, so that it also fits into a message of JSON.
@@ -121,6 +124,9 @@ func (s *Store) insist(ctx context.Context, try func(context.Context) error) err
 		}
 		if (late || errors.Is(err, nats.ErrNoResponders)) && s.gone(ctx) {
 			return ErrGone
+		}
+		if time.Since(began) > giveUp && errors.Is(err, errLacks) {
+			return fmt.Errorf("%w: no server can read one of its blocks", ErrGone)
 		}
 		if time.Since(began) > giveUp {
 			if denied := natscheck.Denied(s.nc); denied != nil {

@@ -19,6 +19,12 @@
 // a step at once. Programs of earlier releases, which change their numbers of tasks without a handover, occur with all seeds.
 // With each tenth seed, tasks fail at a tuple or end their process, and handovers park them.
 //
+// In the scenarios of RestoringOf programs also keep restore points, which nimbus takes and prunes.
+// The newest one may be damaged before it is synced. Users ask for restores and dry runs, with the program that runs
+// or with another one.
+//
+//	go test ./internal/sim/clustersim -run 'TestRestores$' -seeds 20000 -timeout 1h -v
+//
 // # What is judged
 //
 // An oracle judges each write, answer, permission and start as it happens, and the whole at the end. A Result is a success, or
@@ -37,6 +43,8 @@
 //	     it reads no input before the tuples of its savepoint are processed
 //	I13  a standby is on another host than its task, and is there if there is room; a restarted worker does not get a task
 //	     that a standby takes; a planned move waits for its standbys; a drained host gets no task, and ends up empty
+//	I14  restore points are taken, each is a cut of its own instance, and a synced one always remains; a restore happens
+//	     only on request, from the newest point unless that is damaged; a dry run changes nothing
 //
 // # Finding and keeping failures
 //

@@ -115,9 +115,20 @@ func (o *oracle) moving(r *cluster.Record) string {
 	return ""
 }
 
+// handoverGranted judges the answer to a request for a handover.
+func (o *oracle) handoverGranted(verb, nonce string, r *cluster.Record, err error) {
+	if err == nil && r != nil && r.Handed(nonce) == nil && (r.Handover == nil || r.Handover.Nonce != nonce) {
+		o.w.violate("I8", "the request to %s %s is granted, and neither under way nor over", verb, r.Spec.Name)
+	}
+}
+
 // handedOver judges that a handover has a result, and that this is true.
 func (o *oracle) handedOver(was, r *cluster.Record) {
 	w, h := o.w, was.Handover
+	if h.Is(cluster.ForPoint) {
+		o.pointEnded(was, r)
+		return
+	}
 	result := r.Handed(h.Nonce)
 	if o.handed = w.now; result == nil {
 		w.violate("I8", "the %s of %s ends without a result", h.Kind, was.Instance)
@@ -130,6 +141,8 @@ func (o *oracle) handedOver(was, r *cluster.Record) {
 		w.violate("I8", "the %s of %s is said to have failed, and has had its effect", h.Kind, was.Instance)
 	case failed:
 		o.rightlyFailed(was, result.Failed)
+	case h.Is(cluster.ForRestore):
+		o.restored(was, r)
 	case r.Artefact.SHA256 != result.Program || h.Stop && !r.Stopped || nextOf(was) != nil && r.Instance != h.Next.Instance:
 		w.violate("I8", "the %s of %s is said to be done, and has not had its effect", h.Kind, was.Instance)
 	case h.Step == cluster.Resuming:
@@ -163,7 +176,7 @@ func (o *oracle) whole(was *cluster.Record) {
 	w, h, i := o.w, was.Handover, was.Instance
 	s := w.stores[storeOf(i, h.ID)]
 	if s != nil {
-		s.saved = h.Next == nil
+		s.saved = h.Next == nil && !h.Is(cluster.ForPoint)
 	}
 	if !o.exact(i) {
 		return
@@ -207,6 +220,9 @@ func (o *oracle) worked(wk *worker, m *member) {
 
 // usesStore reports whether a record needs a store.
 func usesStore(r *cluster.Record, name core.Store) bool {
+	if r != nil && slices.Contains(pointIDs(r), name.ID) {
+		return true
+	}
 	return r != nil && (r.Start != nil && r.Start.ID == name.ID || r.Handover != nil && r.Handover.ID == name.ID)
 }
 
@@ -271,6 +287,7 @@ func (c *outcomes) count(h *cluster.Handover, r *cluster.HandoverResult) {
 	case r.Failed != "":
 		c.Failed++
 		return
+	case h.Is(cluster.ForRestore): // see restoreCounts
 	case h.Step == cluster.Resuming:
 		c.Resumed++
 	case h.Stop:

@@ -20,6 +20,7 @@ type taskLog struct {
 type taskState struct {
 	incarnation uint64
 	appended    int
+	consumed    uint64 // appends while faults happen: afterwards restore points must cease
 	snapshot    bool
 	last        time.Duration // of the last append
 }
@@ -81,6 +82,9 @@ func (w *World) appendTask(i cluster.Instance, alias msgid.Alias, incarnation ui
 		w.violate("I4", "incarnation %d of task %v of %s commits, but %d has begun", incarnation, alias, i, s.incarnation)
 	}
 	s.appended++
+	if w.faulty {
+		s.consumed++
+	}
 	s.last, s.snapshot = w.now, true
 	return s.appended, nil
 }

@@ -125,9 +125,11 @@ func (wk *worker) put(x *export, block func(*store), done func()) {
 func (wk *worker) withStore(id string, wanted func() bool, do func(*store) bool, done func(error)) {
 	wk.soon(func() {
 		call(&wk.proc, 0, func() (struct{}, error) {
-			if s := wk.w.stores[storeOf(wk.slot.Instance, id)]; s == nil {
+			s := wk.w.pointStore(wk.slot.Instance, id)
+			if s == nil || s.damaged {
 				return struct{}{}, errNoStore
-			} else if !do(s) {
+			}
+			if !do(s) {
 				return struct{}{}, errNotYet
 			}
 			return struct{}{}, nil

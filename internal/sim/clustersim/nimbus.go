@@ -553,6 +553,8 @@ func (t *term) keep() {
 			for _, name := range t.loop.DeletableStores() {
 				t.deleteStore(name)
 			}
+			t.prunePoints()
+			t.deletePoints()
 		})
 	})
 }

@@ -24,6 +24,7 @@ type oracle struct {
 	damaged bool                                 // NATS has lost writes: promises may be broken
 	last    map[cluster.Instance]*cluster.Record // its newest record
 	handovers
+	restores
 }
 
 // A taskOf names a task of an instance.
@@ -36,7 +37,7 @@ func (o *oracle) init(w *World) {
 	*o = oracle{
 		w: w, ended: map[cluster.Instance]bool{}, killed: map[cluster.Instance]bool{},
 		wanted: map[cluster.Instance]bool{}, killAsk: map[string]bool{}, starts: map[taskOf]int{}, causes: map[taskOf]int{},
-		last: map[cluster.Instance]*cluster.Record{}, handovers: newHandovers(),
+		last: map[cluster.Instance]*cluster.Record{}, handovers: newHandovers(), restores: newRestores(),
 	}
 }
 
@@ -94,6 +95,7 @@ func (o *oracle) write(key string, e *entry) {
 	}
 	o.last[r.Instance] = r
 	o.handing(was, r)
+	o.pointing(was, r)
 	o.placed(r)
 	if n := nextOf(r); n != nil {
 		o.placed(n)
@@ -373,7 +375,10 @@ func (o *oracle) listed(t *term, l *cluster.ListReply) {
 
 // judge returns what is not yet as it must be when all faults have healed; "" if nothing is.
 func (w *World) judge() string {
-	for _, f := range []func() string{w.judgeLeader, w.judgeUsers, w.judgeHandovers, w.judgeRecords, w.judgeWorkers, w.judgeStandbys, w.judgeLogs} {
+	for _, f := range []func() string{
+		w.judgeLeader, w.judgeUsers, w.judgeHandovers, w.judgeRecords, w.judgeWorkers, w.judgeStandbys, w.judgeLogs,
+		w.judgePoints,
+	} {
 		if why := f(); why != "" {
 			return why
 		}

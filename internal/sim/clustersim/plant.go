@@ -53,13 +53,20 @@ const (
 	NotHeldBack       Bug = "not_held_back"       // a dead worker is restarted with the tasks that are offered to standbys
 	ReadyEarly        Bug = "ready_early"         // a standby is taken for ready before it has the state
 	NoFlush           Bug = "no_flush"            // spouts read while the tuples of a savepoint are in flight
+	PrunedEarly       Bug = "pruned_early"        // earlier restore points go before the newest is synced
+	NeverPruned       Bug = "never_pruned"        // they stay
+	PointDeleted      Bug = "point_deleted"       // the store of a restore point is deleted
+	StalePoint        Bug = "stale_point"         // a restore begins from the oldest point
+	DamageUnseen      Bug = "damage_unseen"       // a restore does not look whether the newest point is whole
+	DryRunForgotten   Bug = "dry_run_forgotten"   // a dry run is a restore
 )
 
 // Bugs lists all bugs.
 var Bugs = []Bug{NoEpochCondition, UnknownIsDone, RenewAfterEnd, LeaseTaken, LeaseDropped, DeposedAnswers, KillForgotten, PlacedTwice,
 	LogDeletedEarly, LogLeft, LogNotRemade, PermissionUnasked, NoLogFence, AdoptAnother, AdoptNone, StopForgotten, CaughtUpEarly,
 	OlderRecord, SlotReused, NoKill, AssignedOnce, OldAssignment, FencedStays, PauseIsSilence, GapsForgotten, NoHold, FreezeIsSilence,
-	OneLook, CutResumes, NoProbation, BegunEarly, StopForgets, ResultLost, StoreDeletedEarly, StoreLeft, NotHeldBack, ReadyEarly, NoFlush}
+	OneLook, CutResumes, NoProbation, BegunEarly, StopForgets, ResultLost, StoreDeletedEarly, StoreLeft, NotHeldBack, ReadyEarly, NoFlush,
+	PrunedEarly, NeverPruned, PointDeleted, StalePoint, DamageUnseen, DryRunForgotten}
 
 // grace is how long the workers of a topology must have been silent before its log is deleted.
 func (w *World) grace() time.Duration {
@@ -114,6 +121,20 @@ func (w *World) miswrite(r *cluster.Record) {
 		r.Status, r.Stopped = cluster.Active, false
 	case w.bug(ResultLost) && n > 0 && r.Handovers[n-1].Failed != "":
 		r.Handovers = r.Handovers[:n-1]
+	case w.bug(StalePoint) && h.Is(cluster.ForRestore) && len(r.Point.Before) > 0:
+		r.Point = &r.Point.Before[len(r.Point.Before)-1]
+	}
+}
+
+// deletePoints deletes the stores of restore points, if that bug is planted.
+func (t *term) deletePoints() {
+	if !t.w.bug(PointDeleted) {
+		return
+	}
+	for _, name := range t.w.storeNames() {
+		if t.loop.IsPoint(name) {
+			t.deleteStore(name)
+		}
 	}
 }
 

@@ -41,6 +41,9 @@ func (r *Report) String() string {
 	fmt.Fprintf(&b, "terms %d, requests %d, granted %d, workers started %d, adopted %d, appends fenced %d, events %d\n",
 		t.Terms, t.Requests, t.Answers, t.Starts, t.Adopted, t.Fenced, t.Events)
 	fmt.Fprintf(&b, "%v\n", &t.Handovers)
+	if t.Restores != (restoreCounts{}) {
+		fmt.Fprintf(&b, "%v\n", &t.Restores)
+	}
 	return b.String()
 }
 

@@ -37,7 +37,8 @@ type Tally struct {
 	Promotions  int `json:"promotions"` // of standbys
 	Moves       int `json:"moves"`      // of tasks to a worker that has followed them for that
 
-	Handovers outcomes `json:"-"`
+	Handovers outcomes      `json:"-"`
+	Restores  restoreCounts `json:"-"`
 }
 
 func (r *Result) over() bool { return r.Violation != "" }

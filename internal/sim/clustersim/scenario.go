@@ -24,6 +24,7 @@ type Scenario struct {
 	Faults   Faults `json:"faults"`
 	Standbys bool   `json:"standbys,omitempty"` // programs declare standbys, and users drain hosts
 	Trouble  bool   `json:"trouble,omitempty"`  // tasks fail or end their process, and handovers park them
+	Restores bool   `json:"restores,omitempty"` // programs keep restore points, and users restore them
 	Bug      Bug    `json:"bug,omitempty"`
 }
 

@@ -19,6 +19,7 @@ type store struct {
 	heads    map[msgid.Alias]bool // tasks that have written ahead
 	ends     map[msgid.Alias]int  // how often their instance had moved when they wrote the rest
 	uploaded bool                 // it is complete, and came from a file
+	damaged  bool                 // it was complete, and has lost its last blocks
 	flight   bool                 // it holds a tuple for the receiver
 	saved    bool                 // a user was told that it is complete
 	reader   cluster.Instance     // the first that has begun from it
@@ -56,6 +57,16 @@ func (t *term) prepareHandover(r *cluster.Record) {
 	h := r.Handover
 	name := storeOf(r.Instance, h.ID)
 	done := func(err error) { t.enqueue(func(context.Context) { t.loop.Prepared(name, err) }) }
+	if h.Is(cluster.ForRestore) {
+		t.makeLog(h.Next.Instance, func(err error) {
+			if err != nil {
+				done(err)
+				return
+			}
+			t.checkPoints(r, true, done)
+		})
+		return
+	}
 	call(&t.proc, 0, func() (*store, error) { return t.w.makeStore(name), nil }, func(_ *store, err error) {
 		if err != nil || h.Next == nil {
 			done(err)

@@ -145,6 +145,10 @@ func (u *user) act() {
 		u.inspect(name)
 		return
 	}
+	if w.scenario.Restores && w.bucket.keys[recordKey+name].record != nil && w.chance(3) {
+		u.restore(name)
+		return
+	}
 	if w.scenario.hands() && !w.chance(4) {
 		u.hand(name)
 		return
@@ -212,6 +216,7 @@ func (u *user) program(name string, resume bool) *cluster.SubmitRequest {
 		q.Args = []string{"fail"}
 	}
 	w.withTrouble(q)
+	w.withPoints(&q.Spec)
 	return q
 }
 
@@ -260,9 +265,7 @@ func (u *user) hand(name string) {
 	}
 	u.do(verb, name, func(t *term, ctx context.Context, answer reply) {
 		ask(t, ctx, func(r *cluster.Record, err error) {
-			if err == nil && r != nil && r.Handed(q.Nonce) == nil && (r.Handover == nil || r.Handover.Nonce != q.Nonce) {
-				w.violate("I8", "the request to %s %s is granted, and neither under way nor over", verb, name)
-			}
+			w.oracle.handoverGranted(verb, q.Nonce, r, err)
 			answer(r, err)
 		})
 	})

@@ -247,6 +247,10 @@ func (wk *worker) status(m *member) status.Task {
 			t.QuiescePositions += uint64(s.appended)
 		}
 	}
+	logged := wk.w.taskState(wk.slot.Instance, m.alias)
+	if logged != nil {
+		t.Consumed = logged.consumed
+	}
 	wk.w.misreport(wk, &t)
 	return t
 }

@@ -19,6 +19,31 @@ type Operator struct {
 	// The rest is not in the version.
 	Warnings []string
 	Inputs   []Input
+	Display  Display
+}
+
+// A Display is topology.Display, before its texts are made safe to show.
+type Display struct {
+	Names    []string
+	LagUnit  string
+	Internal bool
+	FedBy    string
+}
+
+// A Named source or sink names what it reads or writes; see stream.Source.
+type Named interface{ DisplayName() string }
+
+// A Measured source names the unit of its lag; see stream.Source.
+type Measured interface{ LagUnit() string }
+
+// Add notes what a source or a sink says about itself.
+func (d *Display) Add(connector any) {
+	if named, ok := connector.(Named); ok {
+		d.Names = append(d.Names, named.DisplayName())
+	}
+	if measured, ok := connector.(Measured); ok {
+		d.LagUnit = measured.LagUnit()
+	}
 }
 
 // An Input describes how the values of an input find their task.

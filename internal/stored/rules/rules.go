@@ -31,6 +31,8 @@ const (
 	Fifth Rules = 5
 	// Sixth are those of release 0.2. Format 7 keeps the order of a key between operators.
 	Sixth Rules = 6
+	// Seventh are those of release 0.3. Format 8 adds dormant state to savepoints.
+	Seventh Rules = 7
 )
 
 // upTo reports whether these are the rules last, or earlier ones.
@@ -45,7 +47,7 @@ func OfFormat(format int) Rules {
 }
 
 // Formats lists a stored format for each of the rules, the newest first.
-func Formats() []int { return []int{stored.Format, 6, 5, 4, 3, 2, 1} }
+func Formats() []int { return []int{stored.Format, 7, 6, 5, 4, 3, 2, 1} }
 
 // Core returns the version that a task writes at the front of its snapshots. Version 4 differs from 3
 // only in the positions and states of operators that may follow.
@@ -61,6 +63,8 @@ func (r Rules) Core() byte {
 		return 6
 	case Fifth, Sixth:
 		return 7
+	case Seventh:
+		return 8
 	}
 	return stored.Core
 }

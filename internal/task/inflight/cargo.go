@@ -107,9 +107,9 @@ func (c Cargo) Add(e *savepoint.Entry) error {
 	return nil
 }
 
-// Of returns the pieces of a route, by their watermarks. So each channel keeps its order, and no
-// tuple comes behind a watermark that it was ahead of. No watermark passes the least channel's last
-// one, since a new sender may get any old sender's input.
+// Of returns the pieces of a route, less what new filters reject, by their watermarks. So each channel
+// keeps its order, and no tuple comes behind a watermark that it was ahead of. No watermark passes the
+// least channel's last one, since a new sender may get any old sender's input.
 //
 // If a step between two flights is gone, the tuples that had passed it come first, and the only
 // watermark comes last.
@@ -123,6 +123,7 @@ func (c Cargo) Of(r *Route) (all []Piece) {
 			all = append(all, p)
 		}
 	}
+	all = r.sift(all)
 	slices.SortStableFunc(all, func(a, b Piece) int { return cmp.Compare(a.Watermark, b.Watermark) })
 	for i := range all {
 		all[i].Watermark = min(all[i].Watermark, least)

@@ -24,12 +24,15 @@ type Graph struct {
 	steps     map[*topology.Operator][]string
 	tasks     map[string]int // by step
 	assigners []string       // the steps that assign event time
+
+	passing map[string]*operator.Step // the steps that change no value, by name
 }
 
 // Add adds an operator with its steps. Typed is nil for one of package topology.
 func (g *Graph) Add(op *topology.Operator, outline []savepoint.Declared, typed *operator.Instance) {
 	if g.steps == nil {
 		g.steps, g.tasks = map[*topology.Operator][]string{}, map[string]int{}
+		g.passing = map[string]*operator.Step{}
 	}
 	var steps []string
 	for _, s := range outline {
@@ -52,6 +55,9 @@ func (g *Graph) Add(op *topology.Operator, outline []savepoint.Declared, typed *
 		g.links = append(g.links, l)
 	}
 	if typed != nil {
+		for _, s := range typed.Passing() {
+			g.passing[s.Name] = s
+		}
 		for _, c := range typed.Fused() {
 			g.links = append(g.links, &Link{Link: c.Link, Sender: op, Call: &c, Typed: true})
 		}

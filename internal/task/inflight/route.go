@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/topology"
 )
@@ -17,6 +18,7 @@ type Route struct {
 	Unsure  bool // see Cargo.Deal
 	Pins    bool // each tuple goes to the task that it has waited for
 	tuples  int64
+	filters map[string][]*operator.Step // by the ID of a flight; see filtersOf
 }
 
 // staged reports whether some of the tuples had come further than others.
@@ -92,7 +94,7 @@ func (r *routing) take(f savepoint.Flight, l *Link) {
 	}
 	why := r.misfit(&f, l)
 	if why == "" && f.Tuples > 0 && !r.unsure(&f) && !slices.Contains(r.choices.Drop, f.To+savepoint.FlightSuffix) {
-		count += r.bypassed(l)
+		count += r.bypassed(&f, l)
 	}
 	switch drop := f.To + savepoint.FlightSuffix; {
 	case f.Tuples == 0:
@@ -115,25 +117,34 @@ func (r *routing) take(f savepoint.Flight, l *Link) {
 	}
 	i := slices.IndexFunc(r.routes, func(x *Route) bool { return x.Link == l })
 	if i < 0 {
-		i, r.routes = len(r.routes), append(r.routes, &Route{Link: l})
+		i, r.routes = len(r.routes), append(r.routes, &Route{Link: l, filters: map[string][]*operator.Step{}})
 	}
+	r.routes[i].filters[f.ID] = r.filtersOf(&f, l)
 	r.routes[i].Unsure = r.routes[i].Unsure || r.unsure(&f)
 	r.routes[i].Pins = r.routes[i].Pins || f.Tuples > 0 && r.pins(&f, l)
 	r.routes[i].Flights, r.routes[i].tuples = append(r.routes[i].Flights, f), r.routes[i].tuples+f.Tuples
 }
 
-// bypassed names the new steps that the tuples of a link do not pass, for the user; "" if there are none.
-func (r *routing) bypassed(l *Link) string {
-	var steps []string
+// bypassed names, for the user, the new steps before a link: the filters that judge the tuples of a
+// flight, and those that the tuples do not pass. It returns "" if there are none.
+func (r *routing) bypassed(f *savepoint.Flight, l *Link) (text string) {
+	var filters, steps []string
+	for _, s := range r.filtersOf(f, l) {
+		filters = append(filters, s.Name)
+	}
 	for _, in := range r.links {
 		if s := in.To; r.added(s) && !strings.HasSuffix(s, savepoint.CombineSuffix) && slices.Contains(r.after(s), l.From) && !slices.Contains(steps, s) {
 			steps = append(steps, s)
 		}
 	}
-	if steps == nil {
-		return ""
+	if filters != nil {
+		text = ", filtered by the new " + strings.Join(filters, ", ")
 	}
-	return ", which do NOT pass the new " + strings.Join(steps, ", ")
+	steps = lacking(steps, filters)
+	if len(steps) > 0 {
+		text += ", which do NOT pass the new " + strings.Join(steps, ", ")
+	}
+	return text
 }
 
 // added reports whether a step of the next plan is new.

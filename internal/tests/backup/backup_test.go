@@ -168,7 +168,7 @@ func TestLostDirectoryResumesFromS3(t *testing.T) {
 		p.until("a backup has begun since, and is whole", func() bool { return slices.Max(append(backups(), "")) > now })
 	}
 	denied := func(w http.ResponseWriter, _ *http.Request, _ http.Handler) { s3test.Fail(w, 403, "AccessDenied") }
-	resume := []string{"--if-lost", "resume", "--if-lost-write-again", "out"}
+	resume := []string{"--if-lost", "resume"}
 
 	p.start(resume...)
 	p.says("starts as a new one")
@@ -194,8 +194,6 @@ func TestLostDirectoryResumesFromS3(t *testing.T) {
 	front.Set(nil)
 	p.start()
 	p.fails("has no log", slices.Max(backups()), "--if-lost resume", "--if-lost empty")
-	p.start("--if-lost", "resume")
-	p.fails("--write-again out")
 
 	t.Log("it is killed while it reads the backup, and again on probation")
 	reading := make(chan struct{})

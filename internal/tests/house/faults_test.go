@@ -41,8 +41,8 @@ func TestFaultMatrix(t *testing.T) {
 			}
 		}
 	}
-	if rows != 63 {
-		t.Errorf("%d rows, want 63", rows)
+	if rows != 67 {
+		t.Errorf("%d rows, want 67", rows)
 	}
 }
 

@@ -74,7 +74,7 @@ var house = []string{
 
 	// The cluster: what its roles share.
 	"internal/cluster/schedule", "internal/cluster", "internal/cluster/lease",
-	"internal/cluster/follow", "internal/cluster/beat",
+	"internal/cluster/follow", "internal/cluster/beat", "internal/cluster/history",
 	"internal/cluster/natscluster", "internal/cluster/artefact", "internal/cluster/secret",
 	"internal/cluster/auth",
 
@@ -86,7 +86,7 @@ var house = []string{
 
 	// What looks at a run, or disturbs it.
 	"internal/cluster/client", "internal/cluster/view", "internal/web/layout", "internal/web",
-	"internal/metrics", "internal/executor/inject", "internal/jobdir",
+	"internal/metrics", "internal/executor/inject", "internal/jobdir/inventory", "internal/jobdir",
 
 	// The runtime, and what stands on it.
 	"internal/local", ".", "faults", "cli", "connect/connecttest", "connect/journal", "connect/httpsink",

@@ -196,6 +196,16 @@ func runsJob(t *testing.T, ns *kubetest.Namespace) {
 		t.Fatalf("exit code %d for another plan on a log that is not drained", code)
 	}
 	says("was not drained")
+	start(1, rescaled, "--set=keepProgram=false,stayUpSeconds=3600")
+	await(t, "the pod stays up", func() bool { return strings.Contains(pod.Log()[since:], "--stay-up") })
+	must.Do(t, pod.Probe("liveness"))
+	if pod.Probe("readiness") == nil {
+		t.Error("a job that has failed is Ready")
+	}
+	ns.Must(pod.Exec("bash", "-c", "exec 3<>/dev/tcp/127.0.0.1/8080"))
+	if code := pod.Stop(); code != 1 {
+		t.Fatalf("exit code %d after a failure and SIGTERM", code)
+	}
 	start(1, rescaled)
 	works(1)
 	says("first runs with --drain")

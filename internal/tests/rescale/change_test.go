@@ -130,7 +130,7 @@ func TestEachKindOfStep(t *testing.T) {
 			}
 			same(t, results, uninterrupted(t, c.declare, 0))
 			plan, _, _ = change{before: c.declare, after: nothing, tasks: [2]int{1, 1}}.run(t)
-			if !strings.Contains(plan, "refused step no step takes its state: give the state up with --drop-state step\n") && !strings.HasSuffix(plan, "--drop-state step") {
+			if !strings.Contains(plan, "dormant step the program has no such step, and its state is kept: to delete it, give --drop-state step\n") && !strings.HasSuffix(plan, "--drop-state step") {
 				t.Errorf("without the step:\n%s", plan)
 			}
 			var flags string
@@ -260,7 +260,7 @@ func TestChangedSteps(t *testing.T) {
 	}{
 		"rescaled": {change: change{before: plain, after: plain, tasks: [2]int{2, 3}}, plan: "rescaled result 2 -> 3 tasks\nrescaled step 2 -> 3 tasks"},
 		"a new name": {change: change{before: plain, after: count("new", nil)},
-			plan: "added new it begins empty\nrefused step no step takes its state: if the step has a new name, say --rename-state step=new; or give the state up with --drop-state step"},
+			plan: "added new it begins empty\nrefused step no step takes its state: if the step has a new name, say --rename-state step=new; if it is removed, keep the state dormant with --keep-state step; or give the state up with --drop-state step"},
 		"renamed":          {change: change{before: plain, after: count("new", nil), flags: "step=new"}, plan: "renamed new from step"},
 		"dropped, and new": {change: change{before: plain, after: count("new", nil), flags: "drop:step"}, plan: "added new it begins empty\ndropped step", empty: true},
 		"dropped, and still there": {change: change{before: combined, after: combined, flags: "drop:step drop:in"},

@@ -4,6 +4,7 @@
 //
 //	Ask, Get  the stream's leader answers
 //	Batch     any replica or mirror answers, with many messages at once
+//	Poll      each replica answers, in all probability
 //
 // A refusal is a *jetstream.APIError or a *StatusError. Any error but these, ErrUnreadable and
 // ErrMore is the connection's or the context's: no answer has come. Nothing is tried again.
@@ -95,6 +96,8 @@ type Query struct {
 	LastFor  string `json:"last_by_subj,omitempty"`
 	Batch    int    `json:"batch,omitempty"`
 	MaxBytes int    `json:"max_bytes,omitempty"`
+	// Since stands in place of Seq: the first message that the server got then or later.
+	Since time.Time `json:"start_time,omitzero"`
 }
 
 // A Message is one of a stream. Its Seq is 0 if there is no such message.

@@ -48,6 +48,9 @@ spec:
             {{- if .Values.keepProgram }}
             - --keep-program
             {{- end }}
+            {{- if .Values.stayUpSeconds }}
+            - --stay-up={{ int .Values.stayUpSeconds }}s
+            {{- end }}
             {{- if .Values.ui.enabled }}
             - --http=127.0.0.1:{{ int .Values.ui.port }}
             {{- end }}
@@ -63,6 +66,9 @@ spec:
             {{- end }}
             {{- end }}
             {{- end }}
+            {{- end }}
+            {{- with .Values.restoreFrom }}
+            - {{ printf "--restore=%s" . | quote }}
             {{- end }}
             {{- range $secrets }}
             - --secret-file={{ . }}=/secrets/{{ . }}/value

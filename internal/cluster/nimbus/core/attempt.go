@@ -27,7 +27,7 @@ func (c *Core) viewAttempt(now time.Time, t *topology, v *lifecycle.View) {
 	}
 	switch h := t.record.Handover; {
 	case h.Step != lifecycle.Preparing || v.Obstacle != "" || v.Missing != "":
-	case t.record.Lifecycle().Trial != 0:
+	case t.record.Lifecycle().Trial() != 0:
 		v.Unprepared = "the program has yet to repeat what the log holds"
 	case !t.attempt.prepared:
 		v.Unprepared = "NATS has yet to make the store"

@@ -50,7 +50,7 @@ func newest(s *cluster.Spec) cluster.Version {
 // startDrain returns the record of a topology that is drained for another program.
 func (t *topology) startDrain(now time.Time, p *cluster.Deploy) *Write {
 	next := t.change()
-	next.Reason, next.Parked, next.Drain = "", "", drainOf(t.record.Lifecycle().Begin(lifecycle.ToReplace), wall(now), p)
+	next.Reason, next.Parked, next.Drain = "", "", drainOf(t.record.Lifecycle().Drain(lifecycle.ToReplace), wall(now), p)
 	return t.write(next, cluster.Event{At: wall(now), Kind: cluster.StatusChanged, Text: fmt.Sprintf("is being drained for program %.12s", p.Artefact.SHA256)})
 }
 
@@ -72,14 +72,14 @@ func (t *topology) switchTo(now time.Time, p *cluster.Deploy, s lifecycle.State)
 		text += ", submitted by " + p.By
 	}
 	var trial uint64
-	if s.Clean {
+	if s.Clean() {
 		next.Writer = ""
 	} else if drains(&next.Spec) {
 		text += ", without a drain"
 		next.Writer = cmp.Or(next.Writer, writer(r))
 		switch {
 		case writer(next) == writer(r): // its processes stay, and so does their trial
-			trial = s.Trial
+			trial = s.Trial()
 		case len(next.Spec.Versions) > 0: // release 0.1 has no trial
 			trial = t.revision
 		}
@@ -131,10 +131,11 @@ func drainOf(s lifecycle.State, since time.Time, next *cluster.Deploy) *cluster.
 	if !s.Busy() {
 		return nil
 	}
-	if s.Goal != lifecycle.ToReplace {
+	p := s.Persisted()
+	if p.Goal != lifecycle.ToReplace {
 		next = nil
 	}
-	return &cluster.Drain{Since: since, Next: next, Look: s.Look, Hold: s.Hold, Trial: s.Trial, Clean: s.Clean}
+	return &cluster.Drain{Since: since, Next: next, Look: p.Look, Hold: p.Hold, Trial: p.Trial, Clean: p.Clean}
 }
 
 // withoutNext returns what is left of a drain when the next program is given up.

@@ -69,8 +69,9 @@ func (c *Core) performHandover(now time.Time, t *topology, d lifecycle.Decision)
 
 // setState stores a state in a handover, which is a copy, and keeps the account of its pauses.
 func setState(now time.Time, h *cluster.Handover, s lifecycle.State) {
-	h.Step, h.Doing, h.Attempt, h.Look = s.Phase, doing[s.Phase], s.Attempt, s.Look
-	if !h.Pauses() && s.Parked == "" {
+	p := s.Persisted()
+	h.Step, h.Doing, h.Attempt, h.Look = p.Phase, doing[p.Phase], p.Attempt, p.Look
+	if !h.Pauses() && p.Parked == "" {
 		h.Pause, h.Paused = paused(now, h), time.Time{}
 	} else if h.Paused.IsZero() {
 		h.Paused = wall(now)

@@ -35,7 +35,7 @@ func (c *Core) view(now time.Time, t *topology, s lifecycle.State) *lifecycle.Vi
 	switch {
 	case r.Rescale != nil:
 		v.Obstacle = rescaleObstacle(&r.Spec, v.Tasks, r.Rescale.Spec.Parallelism(nil))
-	case s.Goal == lifecycle.ToSave || s.Goal == lifecycle.ToMove:
+	case s.Goal() == lifecycle.ToSave || s.Goal() == lifecycle.ToMove:
 		c.viewAttempt(now, t, v)
 	}
 	return v

@@ -32,7 +32,7 @@ func (c *Core) unparkable(t *topology) string {
 	switch r, s := t.record, t.record.Lifecycle(); {
 	case r.Spec.Strategy != "backtrack":
 		return "its strategy is " + r.Spec.Strategy + ", not backtrack"
-	case r.Spec.Savepoint < cluster.FlightVersion || s.Outdated:
+	case r.Spec.Savepoint < cluster.FlightVersion || s.Outdated():
 		return "its program or its log is of an earlier release"
 	case r.Next() != nil:
 		return "it is being drained for another program"
@@ -166,19 +166,21 @@ func unpark(r *cluster.Record) {
 // parked tasks may be restored, and the next workers must be launched with their Flush.
 func (c *Core) park(now time.Time, t *topology, s lifecycle.State) *Write {
 	next, h := t.change(), *t.record.Handover
-	if s.Phase != lifecycle.Preparing {
-		s.Phase = lifecycle.Preparing
+	if s.Phase() != lifecycle.Preparing {
+		s = s.SaveAnew()
 		c.nameAttempt(next.Spec.Name, &h)
 	}
 	setState(now, &h, s)
-	next.Handover, next.Parked = &h, s.Parked
-	return t.write(next, news(now, "parked, so that the %s takes their input along: %s", h.Kind, s.Parked))
+	next.Handover, next.Parked = &h, s.Parked()
+	return t.write(next, news(now, "parked, so that the %s takes their input along: %s", h.Kind, s.Parked()))
 }
 
 // flush stores a step of the drain with which an instance begins.
 func (t *topology) flush(now time.Time, s lifecycle.State) *Write {
 	next, start := t.change(), *t.record.Start
-	if start.Flush, start.Look, next.Start = s.Flush, s.Look, &start; s.Flush {
+	p := s.Persisted()
+	start.Flush, start.Look, next.Start = p.Flush, p.Look, &start
+	if p.Flush {
 		return t.write(next)
 	}
 	return t.write(next, news(now, "the tuples that were in flight are processed"))

@@ -40,7 +40,7 @@ func TestFailureWithinUpgrade(t *testing.T) {
 	if r := h.record(); r.Handover.Attempt != 1 || r.Successor().Instance == unflushed || !r.UsesParking() {
 		t.Errorf("it has %+v", r.Handover)
 	}
-	if result, r := h.ends(""), h.record(); result.Parked != "count" || r.Parked != "" || !r.Lifecycle().Flush || !r.UsesParking() {
+	if result, r := h.ends(""), h.record(); result.Parked != "count" || r.Parked != "" || !r.Lifecycle().Flush() || !r.UsesParking() {
 		t.Errorf("it has ended with %+v as %+v", result, r)
 	}
 }

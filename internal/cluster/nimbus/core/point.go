@@ -84,7 +84,8 @@ func (c *Core) advancePoint(now time.Time, t *topology) *Write {
 	case d.Do == lifecycle.Saved:
 		next.Point = cluster.PointOf(cluster.Start{ID: h.ID}, wall(now))
 		next.Point.Cost, next.Point.Work = p.cost, p.work
-		next.Point.Follow(t.record.Point)
+		next.Point.Follow(t.neededPoints()) // Follow may drop the one that has made the others needless
+		p.needless = nil
 		for _, w := range t.placed {
 			for _, its := range w.tasks() {
 				next.Point.Start.Incarnation = max(next.Point.Start.Incarnation, its.Incarnation)
@@ -123,13 +124,31 @@ func (c *Core) IsPoint(s Store) bool {
 	return r != nil && slices.ContainsFunc(r.Point.All(), func(p cluster.Point) bool { return p.ID == s.ID })
 }
 
-// PointsNeedless notes restore points of a topology that are damaged, or older than a synced one.
-func (c *Core) PointsNeedless(name string, ids []string) {
-	if t := c.topologies[name]; t != nil {
-		all := append(t.pointing.needless, ids...)
-		slices.Sort(all)
-		t.pointing.needless = slices.DeleteFunc(slices.Compact(all), func(id string) bool { return !c.IsPoint(Store{name, id}) })
+// PointsNeedless notes which restore points of a record are damaged, or older than a synced one. That is
+// void if another point has been taken since: it may have replaced the synced one.
+func (c *Core) PointsNeedless(checked *cluster.Record, ids []string) {
+	name := checked.Spec.Name
+	t := c.topologies[name]
+	if t == nil || t.record.Point == nil {
+		return
 	}
+	if !slices.ContainsFunc(checked.Point.All(), func(p cluster.Point) bool { return p.ID == t.record.Point.ID }) {
+		return
+	}
+	all := append(t.pointing.needless, ids...)
+	slices.Sort(all)
+	t.pointing.needless = slices.DeleteFunc(slices.Compact(all), func(id string) bool { return !c.IsPoint(Store{name, id}) })
+}
+
+// neededPoints returns the record's Point without the needless ones; the very same if there is nothing to take out.
+func (t *topology) neededPoints() *cluster.Point {
+	all := t.record.Point.All()
+	left := slices.DeleteFunc(all, func(p cluster.Point) bool { return slices.Contains(t.pointing.needless, p.ID) })
+	if len(left) == len(all) || len(left) == 0 {
+		return t.record.Point
+	}
+	left[0].Before = left[1:]
+	return &left[0]
 }
 
 // prunePoints takes them out of the record, unless a restore reads one.
@@ -137,13 +156,12 @@ func (t *topology) prunePoints() *Write {
 	if len(t.pointing.needless) == 0 || t.next != nil {
 		return nil
 	}
-	all := t.record.Point.All()
-	left := slices.DeleteFunc(all, func(p cluster.Point) bool { return slices.Contains(t.pointing.needless, p.ID) })
-	if len(left) == len(all) || len(left) == 0 {
+	needed := t.neededPoints()
+	if needed == t.record.Point {
 		t.pointing.needless = nil
 		return nil
 	}
 	next := t.change()
-	next.Point, left[0].Before = &left[0], left[1:]
+	next.Point = needed
 	return t.write(next)
 }

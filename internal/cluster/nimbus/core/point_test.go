@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/nimbus/core"
 	"github.com/askback/askback/internal/lifecycle"
@@ -37,9 +38,37 @@ func TestRestorePointIsReplaced(t *testing.T) {
 	if len(h.deletable()) > 0 {
 		t.Fatalf("before the next is synced: to delete %v", h.deletable())
 	}
-	h.core.PointsNeedless("job", []string{first})
+	h.core.PointsNeedless(h.record(), []string{first})
 	if h.pass(time.Second); second == first || !slices.Equal(h.deletable(), []string{first}) || len(h.record().Handovers) > 0 {
 		t.Errorf("%+v, to delete %v", h.record(), h.deletable())
+	}
+}
+
+// A fourth point takes the place of the third. If that is synced, it or those before it must stay.
+func TestSyncedRestorePointStays(t *testing.T) {
+	for _, late := range []bool{false, true} {
+		h := newHanding(t, withPoints("a", 1), "a", "b")
+		workLater := func(tuples uint64) {
+			h.pass(30 * time.Minute)
+			h.fault = func(_ *cluster.Record, b *cluster.Heartbeat) { b.Tasks[0].Consumed += tuples }
+		}
+		first := h.point()
+		workLater(1000)
+		h.point()
+		checked, needless := h.record(), []string{first, ""} // the job's start is the oldest
+		workLater(2000)
+		h.until(lifecycle.Draining)
+		if !late {
+			h.core.PointsNeedless(checked, needless)
+		}
+		h.until("")
+		if late {
+			h.core.PointsNeedless(checked, needless)
+		}
+		h.pass(time.Second)
+		if len(h.record().Point.Before) == 0 {
+			t.Errorf("checked late %v: only the newest point is left", late)
+		}
 	}
 }
 
@@ -50,7 +79,7 @@ func TestRestoreFromThePointBefore(t *testing.T) {
 	h.fault = func(_ *cluster.Record, b *cluster.Heartbeat) { b.Tasks[0].Consumed += 1000 }
 	damaged := h.point()
 	h.must(h.decided(h.core.Restore(h.now, &cluster.RestoreRequest{Name: "job", Nonce: "n"})))
-	h.core.PointsNeedless("job", []string{damaged})
+	h.core.PointsNeedless(h.record(), []string{damaged})
 	if told := h.ends("").Findings; h.record().Start.ID != first || len(told) != 1 {
 		t.Errorf("from %+v, want %s; told %q", h.record().Start, first, told)
 	}
@@ -71,7 +100,7 @@ func TestRestoreFromTheStart(t *testing.T) {
 	}
 	h.rooted = true
 	id := h.point()
-	h.core.PointsNeedless("job", []string{""})
+	h.core.PointsNeedless(h.record(), []string{""})
 	if h.pass(time.Second); id == "" || len(h.record().Point.Before) > 0 || slices.Contains(h.deletable(), "") {
 		t.Errorf("%+v, to delete %q", h.record().Point, h.deletable())
 	}
@@ -124,6 +153,7 @@ func TestRestoreOfAFailedTopology(t *testing.T) {
 	h.fault = func(r *cluster.Record, b *cluster.Heartbeat) {
 		if r.Instance == h.first.Instance {
 			b.Tasks[0].State, b.Tasks[0].Error = status.Failed, "the input is gone"
+			b.Tasks[0].Failure = &status.Failure{Task: b.Tasks[0].Alias, Kind: failure.InputGone}
 		} else if b.Import != nil {
 			b.Import.Refused, b.Import.Findings = refusal, []string{"a loss"}
 		}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/askback/askback/internal/base/numeral"
@@ -178,7 +177,7 @@ func (c *Core) rebalanced(now time.Time, r *cluster.Record, lost losses) (w *Wri
 	asked := c.with(&next)
 	assignment := asked.schedule(lost, name)
 	for _, s := range assignment.Shortages {
-		if s.Topology == name && strings.Contains(s.Reason, "is not rebalanced") {
+		if s.Topology == name && s.Refused {
 			return nil, c.withDrained(s.Reason)
 		}
 	}

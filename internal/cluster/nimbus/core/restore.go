@@ -38,10 +38,20 @@ func (c *Core) Restore(now time.Time, q *cluster.RestoreRequest) (*Write, *clust
 
 // restorable returns an error unless a program can begin from the restore point now.
 func restorable(r *cluster.Record, program *cluster.Spec) error {
-	if why, remedy := unfit(program, r.Spec.Savepoint); why != "" {
+	why, remedy := unfit(program, r.Spec.Savepoint)
+	start := lifecycle.Decide(
+		lifecycle.Stored{Log: true, Point: r.Point != nil},
+		lifecycle.Wanted{Restore: true, Imports: why == ""},
+	)
+	switch {
+	case start.From == lifecycle.FromPoint:
+		return idle(r)
+	case start.Why == lifecycle.NoImport:
 		return cluster.CodeConflict.Errorf("%s %s: %s", r.Spec.Name, why, remedy)
+	case start.Why == lifecycle.NoPoint:
+		return cmp.Or(idle(r), r.Restorable())
 	}
-	return cmp.Or(idle(r), r.Restorable())
+	return cluster.CodeConflict.Errorf("%s cannot be restored: %s", r.Spec.Name, start.Why)
 }
 
 func (c *Core) beginRestore(now time.Time, t *topology, h *cluster.Handover, dry bool) *Write {
@@ -87,7 +97,7 @@ func (c *Core) advanceRestore(now time.Time, t *topology) *Write {
 		v.Progress, findings = v.Progress+i.Blocks, append(findings, i.Findings...)
 		v.Transient = v.Transient || i.Refused != "" && h.Attempt == 1 && len(began.Drop)+len(began.Rename) > 0 // see Record.Successor
 	}
-	d := t.machine.Step(now.Sub(c.began).Milliseconds(), lifecycle.State{Goal: lifecycle.ToMove, Phase: lifecycle.Cutting, Attempt: h.Attempt}, v)
+	d := t.machine.Step(now.Sub(c.began).Milliseconds(), lifecycle.StartBeside(h.Attempt), v)
 	var w *Write
 	switch {
 	case d.Do == lifecycle.Wait:
@@ -120,9 +130,9 @@ func noteFindings(results []cluster.HandoverResult, all []string) {
 	results[len(results)-1].Findings = all
 }
 
-// wayOut returns what ends the reason of a failure that is not that of a tuple.
+// wayOut returns what ends the reason of a failure that a restore mends.
 func wayOut(r *cluster.Record) string {
-	if r.Point == nil || onProbation(r) || r.Failure != nil && r.Failure.MessageID != "" {
+	if r.Point == nil || onProbation(r) || r.Failure == nil || r.Failure.MessageID != "" || !r.Failure.Kind.NeedsRestore() {
 		return ""
 	}
 	return fmt.Sprintf("; if the input or the program that the log needs is gone, \"askback restore %s\" goes on from %v", r.Spec.Name, r.Point)

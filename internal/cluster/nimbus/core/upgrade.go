@@ -78,7 +78,7 @@ func (c *Core) begin(now time.Time, t *topology, h *cluster.Handover, what strin
 	next := t.change()
 	endHandover(now, next, overtaken)
 	next.Parked = t.record.Parked
-	setState(now, h, next.Lifecycle().Begin(h.Goal()))
+	setState(now, h, next.Lifecycle().Save(lifecycle.Saving{Move: h.Next != nil}))
 	c.nameAttempt(next.Spec.Name, h)
 	h.Since, h.Nonce, next.Handover = wall(now), cmp.Or(h.Nonce, h.ID), h
 	return t.write(next, news(now, "the %s begins%s", h.Kind, what))
@@ -175,18 +175,24 @@ func (c *Core) changeable(t *topology, q *cluster.SubmitRequest) (moves bool, er
 		return false, t.resumable(q)
 	}
 	why, remedy := c.immobile(t)
-	if why == "" {
+	saves := why == ""
+	if saves {
 		why, remedy = unfit(&q.Spec, versionWith(r.Status == cluster.Failed || r.Parked != "" || r.Drain != nil))
 	}
 	written, fits := versionFor(r, &q.Spec)
+	otherPlan := !fits || r.Spec.Strategy != q.Spec.Strategy
+	start := lifecycle.Decide(
+		lifecycle.Stored{Log: true, Saved: saves},
+		lifecycle.Wanted{OtherPlan: otherPlan, Edits: !q.Choices.IsZero(), Moves: true, Imports: why == ""},
+	)
 	switch outdated := c.outdatedHost(t); {
-	case why == "":
+	case start.From == lifecycle.FromSavepoint:
 		return true, c.exportable(t)
 	case !fits && written.Format > max(1, newest(&q.Spec).Format):
 		return false, t.resumable(q) // it names the formats
-	case !fits || r.Spec.Strategy != q.Spec.Strategy:
+	case start.Why == lifecycle.Changed:
 		return false, cluster.CodeConflict.Errorf("%s %s, so its plan cannot change: %s", r.Spec.Name, why, remedy)
-	case !q.Choices.IsZero():
+	case start.Why == lifecycle.Edited:
 		return false, cluster.CodeConflict.Errorf("%s %s, so no state can be dropped or renamed, and no output written again: %s", r.Spec.Name, why, remedy)
 	case outdated != "":
 		return false, cluster.CodeConflict.Errorf("%s", outdated)

@@ -50,9 +50,9 @@ func (w *Desired) Assignment(lost *cluster.Loss) *cluster.Assignment {
 	life := r.Lifecycle()
 	a := &cluster.Assignment{
 		Instance: r.Instance, Revision: w.Revision, Epoch: r.Epoch, Tasks: w.Placement.Tasks,
-		Active: r.Status == cluster.Active, Quiesce: life.Pauses(), Routine: life.Routine && life.Pauses(), Parked: life.Parked,
+		Active: r.Status == cluster.Active, Quiesce: life.Pauses(), Routine: life.Routine() && life.Pauses(), Parked: life.Parked(),
 		Start: r.Start, Export: r.Handover.Export(), Bundled: r.Bundled(), Skips: r.Skips,
-		Format: r.Written.Format, Trial: life.Trial, Changed: r.Writer != "", Level: r.Level, Revivals: r.Revivals, Lost: lost,
+		Format: r.Written.Format, Trial: life.Trial(), Changed: r.Writer != "", Level: r.Level, Revivals: r.Revivals, Lost: lost,
 	}
 	if a.Standbys = w.Placement.Followed(); len(a.Tasks) == 0 {
 		a.Export = nil

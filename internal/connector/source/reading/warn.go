@@ -21,6 +21,28 @@ func WarnOnce(ctx context.Context, what string, cause error) {
 	TaskOf(ctx).Warn(what, cause)
 }
 
+// A StepWarner is a Task that can warn under the name of one of its steps.
+type StepWarner interface {
+	Task
+	WarnAs(step, what string, cause error)
+}
+
+// WithStepName returns a context whose task warns under the name of a step, if it can.
+func WithStepName(ctx context.Context, step string) context.Context {
+	task, ok := TaskOf(ctx).(StepWarner)
+	if !ok {
+		return ctx
+	}
+	return WithTask(ctx, namedTask{task, step})
+}
+
+type namedTask struct {
+	StepWarner
+	step string
+}
+
+func (t namedTask) Warn(what string, cause error) { t.WarnAs(t.step, what, cause) }
+
 // A Loss is the warning that a format loses fields of a type. A decoder or an encoder knows it when it is made, but
 // has a task to tell only at its first record. The zero value tells nothing.
 type Loss struct {

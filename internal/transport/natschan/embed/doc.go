@@ -17,8 +17,8 @@
 //
 // # Goroutines
 //
-// Beside those of NATS, Start begins two that Stop awaits. One drops blocks of streams from
-// memory. The other restarts the server in place when a store that has failed takes writes again.
+// Beside those of NATS, Start begins three that Stop awaits. One drops blocks of streams from
+// memory. One updates the Inventory. The third restarts the server in place when a store that has failed takes writes again.
 //
 // # Caveats
 //

@@ -50,6 +50,8 @@ type Options struct {
 	// OnStore is called with a *StoreError when the store takes no writes any more, and again when the reason changes, and
 	// with nil when it takes them again. Its calls come from one goroutine; they must not block, and must not call Stop.
 	OnStore func(error)
+	// Inventory guards the store in Dir against damage. Default: the server alone decides what it can read.
+	Inventory Inventory
 }
 
 // startTimeout is how long a server may take to be ready. Opening a large store takes a while.
@@ -88,8 +90,10 @@ func Start(opts Options) (*Server, error) {
 		return nil, err
 	}
 	var err error
-	if !s.temp {
-		err = stored.StampDir(s.dir)
+	if s.temp {
+		s.opts.Inventory = nil
+	} else {
+		err = s.prepareDir()
 	}
 	if err == nil {
 		err = s.run()
@@ -105,6 +109,7 @@ func Start(opts Options) (*Server, error) {
 	ctx, s.endKeeper = context.WithCancel(context.Background())
 	s.keeper.Go(func() { s.keep(ctx) })
 	s.keeper.Go(func() { s.evict(ctx) })
+	s.keeper.Go(func() { s.keepInventory(ctx) })
 	return s, nil
 }
 
@@ -168,7 +173,12 @@ func (s *Server) Stop() error {
 			s.keeper.Wait()
 		}
 		s.end()
-		finishRemovals(s.dir)
+		if s.endKeeper != nil { // else the store may be one that was refused
+			s.UpdateInventory()
+		}
+		if n, _ := running(s); n != nil {
+			finishRemovals(s.dir)
+		}
 		s.err = s.lock.Close()
 		if s.temp {
 			s.err = errors.Join(s.err, os.RemoveAll(s.dir))

@@ -13,7 +13,6 @@ import (
 
 	"github.com/askback/askback/internal/base/filelock"
 	"github.com/askback/askback/internal/base/retry"
-	"github.com/askback/askback/internal/stored"
 )
 
 // A StoreError reports that the store takes no writes. The server is up, and starts again by itself when its directory can
@@ -118,7 +117,7 @@ func (s *Server) remake() error {
 	if s.lock = l; s.temp {
 		return nil
 	}
-	return stored.StampDir(s.dir)
+	return s.prepareDir()
 }
 
 // failure returns why the NATS server has given up its store or a stream of it; nil if it has not.

@@ -1,0 +1,26 @@
+package files
+
+import "strings"
+
+// DisplayName names what the source reads, for the web UI.
+func (s *Source[R]) DisplayName() string { return s.displayName() }
+
+// DisplayName names what the source reads, for the web UI.
+func (s *ReadSource[T]) DisplayName() string { return s.set.displayName() }
+
+// DisplayName names what the source reads, for the web UI.
+func (s *FollowSource[T]) DisplayName() string { return s.set.displayName() }
+
+// LagUnit returns "bytes"; see stream.Source.
+func (*FollowSource[T]) LagUnit() string { return "bytes" }
+
+// DisplayName names what the source reads, for the web UI.
+func (s *WatchSource[T]) DisplayName() string { return s.set.displayName() }
+
+// LagUnit returns "bytes"; see stream.Source.
+func (*WatchSource[T]) LagUnit() string { return "bytes" }
+
+// DisplayName names what the sink writes, for the web UI.
+func (f newWriter[T]) DisplayName() string { return f().out.path }
+
+func (s *selection) displayName() string { return strings.Join(s.patterns, ", ") }

@@ -1,0 +1,20 @@
+package jsapi
+
+import "context"
+
+// A Loss is what the stream's leader has cut from its files because it could not read them. The server
+// forgets it when it stops. It does not report a message whose checksum is wrong until it cuts that off:
+// it goes on counting such a message, and passes over it.
+type Loss struct {
+	// Msgs are the sequence numbers that it knew to be there, in order. It knows none if it has cut a file at
+	// its start after a crash, whether that was damaged, or torn by a power cut.
+	Msgs  []uint64
+	Bytes uint64
+}
+
+// Lost asks for the stream's Loss. The answer also lists each deleted message, in about ten bytes.
+func (s Stream) Lost(ctx context.Context) (Loss, error) {
+	var info struct{ State struct{ Lost Loss } }
+	err := s.Ask(ctx, "STREAM.INFO", map[string]bool{"deleted_details": true}, &info)
+	return info.State.Lost, err
+}
