@@ -11,8 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"github.com/askback/askback"
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect/kafka"
@@ -50,18 +48,6 @@ func (r *reading[T]) startTasks(tasks int, source *kafka.Topics[T]) *reading[T] 
 	})
 }
 
-func growTopic(t *testing.T, b *kafkatest.Broker, topic string, partition int, texts ...string) {
-	must.Get(b.Admin().UpdatePartitions(t.Context(), partition+1, topic))
-	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(5 * time.Millisecond) {
-		c := b.Client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
-		err := c.ProduceSync(t.Context(), textRecords(topic, partition, texts...)...).FirstErr()
-		if c.Close(); err == nil || time.Now().After(deadline) { // the broker learns of the partition later
-			must.Do(t, err)
-			return
-		}
-	}
-}
-
 // readsOn has a run find a new partition of a topic, and then stops it. By then it has ended the
 // partitions of the topics that it does not read, and has listed them since.
 func readsOn(r *reading[string], b *kafkatest.Broker, topic string, partition int, before ...string) (all []string) {
@@ -69,7 +55,8 @@ func readsOn(r *reading[string], b *kafkatest.Broker, topic string, partition in
 	r.has(before...)
 	r.until("it has listed", func() bool { return r.lagging(0) > 0 })
 	all = append(before, "in "+strconv.Itoa(partition))
-	growTopic(r.t, b, topic, partition, all[len(all)-1])
+	b.Grow(topic, partition+1)
+	putTexts(b, topic, partition, all[len(all)-1])
 	r.has(all...)
 	r.stop()
 	return all
@@ -206,7 +193,8 @@ func noticesLossInNewPartition(t *testing.T, b *kafkatest.Broker) {
 	r.start(textsOf(b, topic)).has("a")
 	must.Do(t, job.Savepoint(t.Context(), file))
 	r.stop()
-	growTopic(t, b, topic, 1, "lost", "lost", "b")
+	b.Grow(topic, 2)
+	putTexts(b, topic, 1, "lost", "lost", "b")
 	deleteBefore(t, b, topic, 1, 2)
 
 	r.more = nil

@@ -207,8 +207,8 @@ func TestTaskWithoutPartitions(t *testing.T) {
 	putTexts(b, topic, 0, "1", "2", "61")
 	r.has("2")
 	r.stop()
-	must.Get(b.Admin().UpdatePartitions(t.Context(), 2, topic))
-	must.Do(t, b.Client(kgo.RecordPartitioner(kgo.ManualPartitioner())).ProduceSync(t.Context(), textRecords(topic, 1, "62", "63", "125")...).FirstErr())
+	b.Grow(topic, 2)
+	putTexts(b, topic, 1, "62", "63", "125")
 	r.run(counting).has("2", "3")
 }
 

@@ -288,8 +288,7 @@ func findsPositionFarBack(l *sinkLab) {
 	}
 	l.Produce(others...)
 	l.ok(s.Begin(l.t.Context(), "2", "two"))
-	_, err := l.Admin().CreatePartitions(l.t.Context(), 4, l.positions)
-	l.ok(err)
+	l.Grow(l.positions, 5)
 	l.write(claimSinkTask(l, l.sink(), 0, "1"), "3", "three")
 	if l.Fake == nil {
 		claimSinkTask(l, l.sink(), 0, "3")

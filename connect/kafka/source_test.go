@@ -171,13 +171,8 @@ func findsNewPartitions(t *testing.T, b *kafkatest.Broker) {
 	b.Create(topic, 1)
 	putTexts(b, topic, 0, "first")
 	r.has("first")
-	_, err := b.Admin().UpdatePartitions(t.Context(), 2, topic)
-	must.Do(t, err)
-	r.until("the partition takes a record", func() bool {
-		c := b.Client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
-		defer c.Close()
-		return c.ProduceSync(t.Context(), textRecords(topic, 1, "second")...).FirstErr() == nil
-	})
+	b.Grow(topic, 2)
+	putTexts(b, topic, 1, "second")
 	r.has("first", "second")
 }
 

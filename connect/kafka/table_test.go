@@ -178,13 +178,13 @@ func mergesMovedKeys(t *testing.T, b *kafkatest.Broker) {
 		r := rowRecords(topic, partition, row)[0]
 		now = now.Add(time.Millisecond)
 		r.Timestamp = now
-		must.Do(t, b.Client(kgo.RecordPartitioner(kgo.ManualPartitioner())).ProduceSync(t.Context(), r).FirstErr())
+		b.Produce(r)
 	}
 	put(0, "a=old")
 	put(1, "b=old")
 	put(1, "c=old")
 	w := newWatched(t).topic(b, topic).becomes("a=old b=old c=old")
-	must.Get(b.Admin().UpdatePartitions(t.Context(), 3, topic))
+	b.Grow(topic, 3)
 	put(1, "a=new")
 	put(0, "b=new")
 	put(2, "c")

@@ -149,6 +149,21 @@ func (b *Broker) Create(topic string, partitions int, settings ...string) {
 		return nil
 	})
 	must.Do(b.t, err)
+	b.awaitPartitions(topic, partitions)
+}
+
+// Grow raises the number of a topic's partitions, and returns when all are served. Produce then knows them.
+// A real broker learns of them some time after its controller has answered.
+func (b *Broker) Grow(topic string, partitions int) {
+	b.t.Helper()
+	grown, err := b.Admin().UpdatePartitions(context.Background(), partitions, topic)
+	must.Do(b.t, cmp.Or(err, grown.Error()))
+	b.awaitPartitions(topic, partitions)
+	b.connect() // a client refuses a record for a partition that it has not seen yet
+}
+
+func (b *Broker) awaitPartitions(topic string, partitions int) {
+	b.t.Helper()
 	b.until("topic "+topic, func(ctx context.Context) error {
 		ends, err := b.Admin().ListEndOffsets(ctx, topic)
 		if err == nil && len(ends[topic]) != partitions {

@@ -87,4 +87,13 @@ func testBroker(t *testing.T, start kafkatest.Start) {
 	if b.Create(topic, 1); b.Committed(topic) != nil {
 		t.Error("a new topic has records")
 	}
+
+	topic = b.Topic(1)
+	for partition := range int32(20) {
+		b.Produce(&kgo.Record{Topic: topic, Partition: partition})
+		b.Grow(topic, int(partition)+2)
+	}
+	if got := b.Committed(topic); len(got) != 20 || got[19].Partition != 19 {
+		t.Errorf("a topic that has grown has the records %v; want one in each of 20 partitions", got)
+	}
 }

@@ -60,9 +60,8 @@ func TestRestoreOfATopicWithFewerPartitions(t *testing.T) {
 	log.has(t, "partition in/1: topic in was recreated", "it ends")
 	j.want("a 3")
 
-	must.Get(j.Admin().UpdatePartitions(t.Context(), 2, "in"))
-	must.Do(t, j.Client(kgo.RecordPartitioner(kgo.ManualPartitioner())).ProduceSync(t.Context(),
-		&kgo.Record{Topic: "in", Partition: 1, Value: []byte(`{"Shop":"a"}`)}).FirstErr())
+	j.Grow("in", 2)
+	j.Produce(&kgo.Record{Topic: "in", Partition: 1, Value: []byte(`{"Shop":"a"}`)})
 	j.must(j.counts(j.topics("in"), 1))
 	j.want("a 4")
 }

@@ -468,8 +468,8 @@ func TestRestoreTellsOfInputThatCameAndWent(t *testing.T) {
 			b, in := topics(t, named)
 			in.lose, in.told = func() { expire(t, b, "in", 1, 1) }, "which the restore point does not know: offsets 0 to 0 were deleted"
 			return in, func() {
-				must.Do(t, must.Get(b.Admin().CreatePartitions(t.Context(), 1, "in")).Error())
-				must.Do(t, b.Client(kgo.RecordPartitioner(kgo.ManualPartitioner())).ProduceSync(t.Context(), &kgo.Record{Topic: "in", Partition: 1, Value: []byte(record)}).FirstErr())
+				b.Grow("in", 2)
+				b.Produce(&kgo.Record{Topic: "in", Partition: 1, Value: []byte(record)})
 			}
 		},
 		"new topic": func(t *testing.T) (fadingInput, func()) {
