@@ -53,7 +53,7 @@ func drainAt(e Env, last int64, build func(*Env) topology.Topology, more ...askb
 	drain := make(chan struct{})
 	begin := sync.OnceFunc(func() { close(drain) })
 	e.Read = func(_ string, n int64) {
-		time.Sleep(time.Millisecond)
+		time.Sleep(10 * time.Millisecond) // a drain waits for the 3 s of a probation, in which the source reads on
 		if n >= last {
 			begin()
 		}
