@@ -133,7 +133,7 @@ func (r *receiver) open(ctx context.Context) error {
 	var refusal *jetstream.APIError
 	switch {
 	case err == nil:
-		j.writer.onStore, r.opened = r.stored.raise, j
+		j.writer.onStore, r.opened = r.onStore, j
 		return nil
 	case errors.Unwrap(err) == nil, errors.Is(err, stored.ErrNewer), errors.As(err, &refusal) && refusal.Code == http.StatusBadRequest:
 		return bolt.Permanent(err) // the settings are at fault, not the way to the server
@@ -141,6 +141,14 @@ func (r *receiver) open(ctx context.Context) error {
 		err = fmt.Errorf("%w; the journal reserves its MaxBytes, 1 GiB by default", err)
 	}
 	return r.away(err)
+}
+
+// onStore is called when the journal has a message, and before its sender is answered.
+func (r *receiver) onStore(seq uint64) {
+	if r.conn == nil && r.run != nil && r.run.Acknowledged != nil {
+		r.run.Acknowledged(r.opt.Stream, seq)
+	}
+	r.stored.raise(seq)
 }
 
 // away returns an error of the way to the server as an outage.

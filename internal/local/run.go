@@ -185,6 +185,9 @@ func (r *run) open(ctx context.Context) (err error) {
 		Conn: r.nats.Control(), Prefix: r.opt.Prefix, Domain: r.opt.Domain, Notice: r.onNotice,
 		Temporary: r.server != nil && r.opt.Dir == "",
 	}
+	if r.server != nil && r.opt.Dir != "" && r.opt.Durability == power {
+		r.lent.Acknowledged = func(stream string, seq uint64) { inventory.Acknowledge(r.opt.Dir, stream, seq) }
+	}
 	if r.strategy.Log == nil {
 		return nil
 	}

@@ -23,6 +23,9 @@ type Run struct {
 	Replay         bool // sources read again, and change nothing
 	// Notice tells the user something, by an event and in the log. It is nil in a replay and in a worker.
 	Notice func(level slog.Level, source, text string)
+	// Acknowledged notes that a stream on Conn has stored a message. It is nil unless the run keeps that
+	// store, and syncs each message.
+	Acknowledged func(stream string, seq uint64)
 	// Journal returns a journal of the job, with those limits that are not 0. It is nil outside of a worker.
 	Journal func(context.Context, jetstream.StreamConfig) (*Journal, error)
 

@@ -29,6 +29,7 @@ type stream struct {
 	settings settings // without text if they are lost
 	was      *listed  // by the inventory; empty if it has no word of the stream
 	is       *listed  // the same for the files as they are
+	receipt  uint64   // the last message that a sender was told of; 0: unknown
 
 	broken     []spot          // in order
 	newest     time.Time       // of the last whole message
@@ -74,6 +75,10 @@ func check(f folder, inventory record) (*stream, error) {
 		return nil, nil
 	}
 	if err := s.read(blocks); err != nil {
+		return nil, err
+	}
+	s.receipt, err = f.readReceipt()
+	if err != nil {
 		return nil, err
 	}
 	if s.damage == "" {
@@ -161,6 +166,7 @@ func (s *stream) judge(always bool) string {
 	if s.was.Settings == nil { // without an inventory, a clean stop tells what was synced
 		last = uint64(s.life().Stop.At)
 	}
+	last = max(last, s.receipt)
 	if len(s.broken) > 0 && !s.isTorn(s.broken[0], last, always) {
 		return fmt.Sprintf("%s cannot be read at byte %d", s.folder.block(s.broken[0].block), s.broken[0].offset)
 	}

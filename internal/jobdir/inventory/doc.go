@@ -13,7 +13,7 @@
 //   - Each message has its checksum. Unreadable bytes are a torn tail, which is cut off, only if they
 //     follow all messages that the inventory lists, and a crash can have left them: a message
 //     is cut short, or has a sector of zeros.
-//   - A stream reaches the last sequence number that was synced.
+//   - A stream reaches the last sequence number that was synced. A journal also reaches its receipt.
 //   - A savepoint has each message from the first on, and a journal has no hole.
 //   - A task log has, of each task and each block, the last entry that a restore needs. Purges remove
 //     blocks too, but none passes the task's newest full snapshot: see checkpoint.Floor.

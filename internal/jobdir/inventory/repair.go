@@ -81,7 +81,7 @@ func (s *stream) salvage(keep string) error {
 			return err
 		}
 	}
-	last := max(s.was.Last, s.is.Last)
+	last := max(s.was.Last, s.is.Last, s.receipt)
 	if slices.ContainsFunc(s.broken, spot.isLastMessage) { // the inventory may not list it
 		last = max(last, s.is.Last+1)
 	}

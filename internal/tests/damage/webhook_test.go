@@ -138,6 +138,33 @@ func TestDamagedJournal(t *testing.T) {
 	}
 }
 
+// A kill leaves an inventory that lacks the newest requests. Their loss must not pass for a power cut.
+func TestJournalLosesItsNewestRequest(t *testing.T) {
+	suite.System(t)
+	h, power := newHook(t), askback.WithDurability(askback.Power)
+	must.Do(t, h.run([]string{"first"}, power))
+	account := filepath.Join(h.dir, "jetstream/$G")
+	older := filepath.Join(t.TempDir(), "account")
+	must.Do(t, os.CopyFS(older, os.DirFS(account)))
+	must.Do(t, h.run([]string{"second"}, power))
+
+	// Only the receipt still tells of the second request.
+	receipt := must.Get(filepath.Glob(filepath.Join(account, "streams/*/askback.receipt")))[0]
+	text := must.Get(os.ReadFile(receipt))
+	must.Do(t, os.RemoveAll(account))
+	must.Do(t, os.CopyFS(account, os.DirFS(older)))
+	must.Do(t, os.WriteFile(receipt, text, 0o600))
+
+	err := h.run([]string{"third"}, power)
+	if failure.CauseOf(err) != failure.InputGone || !strings.Contains(failure.RemedyOf(err), "--restore") {
+		t.Fatalf("it has read %q, and ended with %v", h.read, err)
+	}
+	must.Do(t, h.run([]string{"fourth"}, power, askback.WithRestore()))
+	if !strings.Contains(h.told, "LOSES") {
+		t.Errorf("the restore has read %q, and told\n%s", h.read, h.told)
+	}
+}
+
 // The journal is in the directory, so it is always lost with it.
 func TestLostDirectoryOfAWebhook(t *testing.T) {
 	suite.System(t)
