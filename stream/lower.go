@@ -42,6 +42,7 @@ func (c *compiler) lowerStep(o *chain, n *node) operator.Step {
 	if !n.nondeterministic && !n.hasPolicy() {
 		s.Keeps = n.filter
 	}
+	s.Position = n.position()
 	n.describe(&s)
 	for _, p := range n.ports {
 		s.Ports = append(s.Ports, operator.Port{Type: p.typ, Merged: len(p.edges) > 1})

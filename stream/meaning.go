@@ -1,12 +1,22 @@
 package stream
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/stored/meaning"
 )
+
+// position returns where the step stands in the program.
+func (n *node) position() savepoint.Position {
+	at := savepoint.Position{Order: slices.Index(n.t.nodes, n) + 1}
+	for e := range n.edges {
+		at.Reads = append(at.Reads, e.from.node.name)
+	}
+	return at
+}
 
 // describe adds to a step what gives its state a meaning, beyond the plan's version.
 func (n *node) describe(s *operator.Step) {

@@ -18,6 +18,7 @@ func (x *Instance) Outline(tasks int) (all []savepoint.Declared) {
 	settings := x.op.Meaning().Steps
 	for _, s := range x.steps {
 		d := savepoint.Step{Name: s.Name, Role: s.role(), Tasks: tasks, Semantics: x.semantics, Meaning: s.Meaning}
+		d.Position = s.Position
 		if i := slices.IndexFunc(settings, func(m meaning.Step) bool { return m.Name == s.Name }); i >= 0 {
 			d.Settings = settings[i]
 		}

@@ -54,9 +54,10 @@ type Step struct {
 
 	Conversions []shape.Conversion // of the values that it imports
 
-	Meaning savepoint.Meaning // without samples
-	Keyed   []KeyedPort
-	Clocks  []string // the steps that assign its event time
+	Position savepoint.Position
+	Meaning  savepoint.Meaning // without samples
+	Keyed    []KeyedPort
+	Clocks   []string // the steps that assign its event time
 }
 
 // A Port is one input of a step.

@@ -20,7 +20,8 @@ type Rows struct {
 	Sink      bool     // no operator reads it
 	Semantics string   // as declared
 
-	Meaning savepoint.Meaning
+	Meaning  savepoint.Meaning
+	Position savepoint.Position // of its first step
 }
 
 // Stateless returns the instance of an operator without steps.
@@ -36,6 +37,7 @@ func (r Rows) Instance(ctx bolt.Context) *Instance {
 	add := func(name string, user any) *step {
 		_, commits := user.(bolt.Committer)
 		s := &step{Step: &Step{Name: name, Sink: commits, Meaning: r.Meaning}, Part: &Part{User: user}, ofRows: true}
+		s.Position, r.Position = r.Position, r.Position.After(name)
 		s.heir = contract.TaskOf(ctx).Adopted(name)
 		x.steps = append(x.steps, s)
 		return s

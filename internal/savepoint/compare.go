@@ -17,6 +17,7 @@ func Compare(was *Manifest, now []Declared, choices Choices) Changes {
 			c.added(s)
 		}
 	}
+	c.checkExchanges()
 	c.checkSinks()
 	c.checkLoads()
 	c.checkChoices()
@@ -44,6 +45,9 @@ type comparison struct {
 
 	// Texts of Drop: those that name what is new in a step, and what is gone with nothing new in its place.
 	additions, gone []string
+
+	links    map[link]bool   // of the program; see hasLink
+	unlinked map[string]bool // see hasLostLink
 }
 
 func (c *comparison) walk(was *Manifest) {

@@ -56,6 +56,8 @@ type Step struct {
 	Semantics string `json:"semantics,omitempty"`
 	// Meaning tells what its state means beyond that.
 	Meaning Meaning `json:"meaning,omitzero"`
+	// Position tells it from a step with which it has exchanged its name.
+	Position Position `json:"position,omitzero"`
 
 	// Entries and Bytes count what its tasks have written, revisions too.
 	Entries int64 `json:"entries,omitempty"`

@@ -24,12 +24,16 @@ func (c Choices) withFormerNames(was *Manifest, now []Declared) Choices {
 		if former == "" || was.Step(former) != nil || all.Was(former) != former {
 			continue
 		}
-		if all.Rename == nil {
-			all.Rename = map[string]string{}
-		}
-		all.Rename[old.Name] = former
+		all.rename(old.Name, former)
 	}
 	return all.Choices
+}
+
+func (c *Choices) rename(was, is string) {
+	if c.Rename == nil {
+		c.Rename = map[string]string{}
+	}
+	c.Rename[was] = is
 }
 
 // formerNamesake returns the step of the program that has a former name of an old step, and its kind; "" if none has.

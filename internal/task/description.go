@@ -119,6 +119,17 @@ func meaningOf(op *topology.Operator) (m savepoint.Meaning) {
 	return m
 }
 
+// positionOf returns that of the first step of an operator of package topology.
+func positionOf(op *topology.Operator) savepoint.Position {
+	at := savepoint.Position{Order: op.Tasks[0].Number + 1}
+	for _, e := range op.Inputs {
+		if !e.From.System {
+			at.Reads = append(at.Reads, e.From.Name)
+		}
+	}
+	return at
+}
+
 // groupings names those that tie a tuple to some tasks. The texts are stored: never change one.
 var groupings = map[topology.Grouping]string{
 	topology.GroupBy: "GroupBy", topology.All: "All", topology.Global: "Global",

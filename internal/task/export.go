@@ -30,7 +30,7 @@ func (d *savepoints) portable() *operator.Instance {
 	default:
 		d.instance = operator.Rows{
 			Name: op.Name, Made: d.op.made, Fused: fusedSteps(op), Sink: d.cfg.Task.Sink() && op.Spout == nil, Semantics: op.Semantics,
-			Meaning: meaningOf(op),
+			Meaning: meaningOf(op), Position: positionOf(op),
 		}.Instance(d.prepared)
 	}
 	return d.instance

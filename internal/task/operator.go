@@ -193,8 +193,11 @@ func (r *resolved) outline(op *topology.Operator) (all []savepoint.Declared) {
 		}
 		inner, _ = w.Unwrap(nil)
 	}
+	at := positionOf(op)
 	add := func(name string, _ bolt.Bolt) {
-		all = append(all, savepoint.Declared{Step: savepoint.Step{Name: name, Tasks: op.Parallel, Semantics: op.Semantics, Meaning: meaningOf(op)}, Unseen: true})
+		s := savepoint.Step{Name: name, Tasks: op.Parallel, Semantics: op.Semantics, Meaning: meaningOf(op)}
+		s.Position, at = at, at.After(name)
+		all = append(all, savepoint.Declared{Step: s, Unseen: true})
 	}
 	if r.chain != nil {
 		r.chain.Parts(add)

@@ -1,14 +1,19 @@
 package trouble
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/askback/askback"
+	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/state/disk"
 	"github.com/askback/askback/strategy"
@@ -341,4 +346,33 @@ func TestLargeDormantState(t *testing.T) {
 		j.must(program(2*keys, true), under)
 		j.want("298 2", "299 2")
 	}
+}
+
+// An upgrade adds a branch that fails after its probation, with tuples in flight to it.
+func TestRollbackOfAFailedBranch(t *testing.T) {
+	t.Parallel()
+	j := newJob(t)
+	program := func(branch bool, numbers ...int) *stream.Topology {
+		top := stream.New("job")
+		in := from(j, top, "in", numbers...)
+		to(j, stream.Map(in, "old", strconv.Itoa))
+		if branch {
+			stream.ForEach(in, "new", func(_ context.Context, n int) error {
+				if n < 0 {
+					return bolt.Permanent(errors.New("negative"))
+				}
+				return nil
+			}).Isolate()
+		}
+		return top
+	}
+	j.must(program(false, 1))
+	j.must(program(true, 1, 2))
+	j.mustFail(program(true, 1, 2, -3), "negative")
+	before := j.lines
+	j.must(program(false, 1, 2, -3, 4))
+	j.reports("new warning 1 tuple in flight from in: the program has no such step")
+	j.lines = append(j.lines, before...)
+	slices.Sort(j.lines)
+	j.want("-3", "4")
 }
