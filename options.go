@@ -259,7 +259,8 @@ func WithIfLost(what IfLost, writeAgain ...string) Option {
 // the start. For a step of stream.AssignTime it resets event time, also in the steps that go by it.
 //
 // Like WithRenameState and WithWriteAgain it has its effect once: the log notes it, and later starts pass over it.
-// After a start without it, it counts again at a start that needs it. To force the effect, give the option twice.
+// After a start without it, it counts again at a start that needs it. To force the effect, add a colon and a
+// number that is new, as in "step:2". Giving the option twice does the same.
 func WithDropState(name string) Option { return choice(local.DropState, name) }
 
 // WithKeepState keeps the state of a step although the program gives it another meaning: the step has

@@ -43,7 +43,7 @@ func (s *stateFlags) declare(f *flag.FlagSet) {
 		return nil
 	})
 	f.Func("parallel", "give a step another number of tasks, `STEP=N`, for as long as the flag is given; repeatable", s.setParallel)
-	f.Func("drop-state", "give up the state of a `STEP`, or of STEP.Field; repeatable. It counts once: later starts pass over it", func(name string) error {
+	f.Func("drop-state", "give up the state of a `STEP`, or of STEP.Field; repeatable. It counts once: to repeat it, write STEP:2", func(name string) error {
 		return s.choose(askback.WithDropState(name), []string{name}, nil, nil)
 	})
 	f.Func("keep-state", "keep the state of a `STEP` that has another key function, grouping or aggregation; repeatable, and counts once", func(name string) error {

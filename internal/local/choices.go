@@ -3,6 +3,7 @@ package local
 import (
 	"fmt"
 	"log/slog"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -18,10 +19,34 @@ const (
 	Restore     = "--restore"
 )
 
+// numbered matches the end of a choice that tells it from an earlier one, as in "--drop-state count:2".
+var numbered = regexp.MustCompile(`:[0-9]+$`)
+
+// splitChoice returns the flag of a choice, and its value without a number.
+func splitChoice(text string) (flag, value string) {
+	flag, value, _ = strings.Cut(text, " ")
+	return flag, numbered.ReplaceAllString(value, "")
+}
+
+// renewed returns what a user types to apply a spent choice again.
+func renewed(text string, spent []string) string {
+	flag, value := splitChoice(text)
+	separator := " "
+	if flag == Restore {
+		separator, value = "=", PointSource
+	}
+	for n := 2; ; n++ {
+		next := fmt.Sprintf("%s:%d", value, n)
+		if !slices.Contains(spent, flag+" "+next) {
+			return flag + separator + next
+		}
+	}
+}
+
 func parseChoices(all []string) (savepoint.Choices, error) {
 	of := map[string][]string{}
 	for _, text := range all {
-		flag, value, _ := strings.Cut(text, " ")
+		flag, value := splitChoice(text)
 		of[flag] = append(of[flag], value)
 	}
 	c, err := savepoint.ParseChoices(of[DropState], of[RenameState], of[WriteAgain])
@@ -50,8 +75,9 @@ func (r *run) leftOver(spent []string) string {
 		case source != "":
 			all = append(all, fmt.Sprintf("%s=%s was for an earlier start, and is passed over", Restore, savepoint.File(source)))
 		default:
-			times := 1 + timesIn(spent, text)
-			all = append(all, fmt.Sprintf("%s was for an earlier start, and is passed over (to apply it again, give it %d times)", text, times))
+			typed := strings.Replace(text, Restore+" ", Restore+"=", 1)
+			all = append(all, fmt.Sprintf("%s was for an earlier start, and is passed over (to apply it again, write %s)",
+				typed, renewed(text, spent)))
 		}
 	}
 	return strings.Join(all, "; ")
@@ -72,8 +98,4 @@ func without(all, some []string) []string {
 		}
 	}
 	return all
-}
-
-func timesIn(all []string, text string) int {
-	return len(all) - len(slices.DeleteFunc(slices.Clone(all), func(s string) bool { return s == text }))
 }

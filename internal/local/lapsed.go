@@ -23,12 +23,13 @@ func (r *run) absent(life natslog.Life) []string {
 	return slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(life.Spent))), given)
 }
 
-// returned returns the choices that have lapsed, and are given again. A restore from a SOURCE never
+// returned returns the choices that have lapsed, and are given again. A restore with a value never
 // returns: its label tells a new one.
 func (r *run) returned(life natslog.Life) []string {
 	fresh := without(r.opt.Choices, life.Spent)
 	return slices.DeleteFunc(slices.Clone(life.Lapsed), func(text string) bool {
-		return !slices.Contains(r.opt.Choices, text) || slices.Contains(fresh, text) || sourceOf([]string{text}) != ""
+		hasValue := strings.HasPrefix(text, Restore+" ")
+		return !slices.Contains(r.opt.Choices, text) || slices.Contains(fresh, text) || hasValue
 	})
 }
 
@@ -45,7 +46,7 @@ func (r *run) needed(f *facts) []string {
 	life := r.log.Life()
 	start := lifecycle.Decide(f.has, f.wants)
 	return slices.DeleteFunc(r.returned(life), func(text string) bool {
-		flag, value, _ := strings.Cut(text, " ")
+		flag, value := splitChoice(text)
 		switch flag {
 		case Restore:
 			return !start.Restorable && !life.Stuck

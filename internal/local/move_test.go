@@ -241,7 +241,7 @@ func TestChoicesCountOnce(t *testing.T) {
 
 	renamed := version{tasks: 3, step: "total", upTo: 600, out: out}
 	_, err := renamed.run(t.Context(), dir, drop)
-	says(t, err, `step "sum"`, "nothing has changed", "give it 3 times")
+	says(t, err, `step "sum"`, "nothing has changed", "write --drop-state sum:2")
 	if !errors.Is(err, askback.ErrOtherPlan) {
 		t.Error(err)
 	}
@@ -253,6 +253,15 @@ func TestChoicesCountOnce(t *testing.T) {
 		t.Errorf("with the flag left: %v, %s", err, told)
 	}
 	out.check(t, 200, 200, 700)
+
+	for _, upTo := range []int64{800, 900} { // a number makes it a new choice, which counts once too
+		renamed.upTo, renamed.out = upTo, new(sums)
+		report = renamed.must(t, dir, askback.WithDropState("total:2"))
+		dropped := strings.Contains(fmt.Sprint(report.Changes), "total dropped")
+		if dropped != (upTo == 800) {
+			t.Errorf("up to %d: %v", upTo, report.Changes)
+		}
+	}
 }
 
 func TestFailingProgramLeavesTheState(t *testing.T) {

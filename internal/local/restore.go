@@ -53,10 +53,8 @@ func (r *run) restore(ctx context.Context) error {
 
 // restoreFlag returns what the user must add for a restore.
 func (r *run) restoreFlag(life natslog.Life) string {
-	flag := Restore + " (askback.WithRestore)"
-	times := timesIn(life.Spent, Restore) + 1
-	if times > 1 && !slices.Contains(life.Lapsed, Restore) { // it was left on the command line
-		flag += fmt.Sprintf(", given %d times,", times)
+	if slices.Contains(life.Spent, Restore) && !slices.Contains(life.Lapsed, Restore) { // it was left on the command line
+		return renewed(Restore, life.Spent) + " (in Go, one more askback.WithRestore)"
 	}
-	return flag
+	return Restore + " (askback.WithRestore)"
 }

@@ -18,11 +18,15 @@ import (
 // EmptySource is the SOURCE without any state. A colon and any label may follow, to tell it from an earlier one.
 const EmptySource = "empty"
 
+// PointSource, with any label, is a plain --restore that differs from an earlier one. It is no SOURCE.
+const PointSource = "point"
+
 // sourceOf returns the SOURCE of the last such choice; "" if there is none.
 func sourceOf(choices []string) string {
 	for _, text := range slices.Backward(choices) {
 		source, named := strings.CutPrefix(text, Restore+" ")
-		if named {
+		word, _, _ := strings.Cut(source, ":")
+		if named && word != PointSource {
 			return source
 		}
 	}

@@ -116,3 +116,17 @@ func TestEachDamageNeedsTheFlagOnce(t *testing.T) {
 		t.Errorf("the flag was not needed, and has repeated output: %v", after)
 	}
 }
+
+func TestDamageWithTheFlagLeftInPlace(t *testing.T) {
+	suite.System(t)
+	p := newPod(t)
+	p.runs("the job should run", "", "--restore")
+	p.signal(syscall.SIGKILL)
+	p.damageLog()
+	p.start("", "--restore")
+	if p.flows() || !strings.Contains(p.log(), ": --restore=point:2 (") {
+		t.Fatalf("the damaged log is not refused with its remedy:\n%s", p.log())
+	}
+	p.runs("the remedy should work", "", "--restore=point:2")
+	p.isWhole()
+}

@@ -121,7 +121,7 @@ func TestRestoreWithoutTheOldProgram(t *testing.T) {
 
 	j.until = func() bool { return j.written() == 16 }
 	j.cutOff(keyed(j, 3, 3, sale.shop), restore)
-	j.namesRestore(j.run(keyed(j, 3, 1, sale.shop), restore), ", given 2 times")
+	j.mustFail(keyed(j, 3, 1, sale.shop), "--restore=point:2 (in Go, one more askback.WithRestore)", restore)
 	j.must(keyed(j, 3, 1, sale.shop), restore, restore) // from what the last plan began with
 	j.want(append(eight("s%d 2"), eight("s%d 3")...)...)
 
