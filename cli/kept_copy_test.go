@@ -29,8 +29,14 @@ func TestLooksSecret(t *testing.T) {
 		true: {
 			"PGPASSWORD=x", "--db-pass=x", "API_KEY=x", "GITHUB_TOKEN=x", "AWS_SECRET_ACCESS_KEY=x", "DB=postgres://u:p@h/d",
 			"DB=host=h password = x", "DB=u:p@tcp(h:3306)/d", "NATS=nats://t0ken@h", "HOOK=https://h/?token=x",
+			"API_KEYS=x", "WEBHOOK_SECRETS=x", "MINIO_SECRETKEY=x", "HMAC_KEY=x", "NATS_CREDS=x", "AUTHORIZATION=x",
+			"HEADER=Bearer x", "BLOBS=AccountName=a;AccountKey=x", "HUB=Endpoint=sb://h/;SharedAccessKey=x",
+			"BLOB=https://h/b?sv=1&sig=x",
 		},
-		false: {"LABEL=x", "TOKENIZER=words", "TOKEN_LIMIT=5", "--key=shop", "DSN=postgres://h/d", "MAIL=a@b.example"},
+		false: {
+			"LABEL=x", "TOKENIZER=words", "TOKEN_LIMIT=5", "--key=shop", "DSN=postgres://h/d", "MAIL=a@b.example",
+			"MAX_TOKENS=5", "PARTITION_KEY=shop", "ACCOUNT_KEY=iban", "AUTHORIZATION_TOPIC=cards",
+		},
 	} {
 		for _, text := range all {
 			name, value, _ := strings.Cut(text, "=")

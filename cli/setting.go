@@ -126,12 +126,13 @@ var platformVariable = regexp.MustCompile(`^(` + strings.Join([]string{
 
 var (
 	// secretWord is stricter than secretName, which only advises: TOKENIZER is a setting that a replay needs.
-	secretWord = regexp.MustCompile(`(?i)passw|passphrase|(^|[-_.])(pass|pw|jaas)$|` +
-		`(pwd|secret|token|credentials?|(api|access|private|signing|encryption)[-_]?key)($|[-_.])`)
+	secretWord = regexp.MustCompile(`(?i)passw|passphrase|(^|[-_.])(pass|pw|jaas|creds|authorization)$|` +
+		`(pwd|secrets?|token|credentials?|(api|access|private|signing|encryption|secret|hmac)[-_]?keys?)($|[-_.])`)
 	// quantity matches the end of a name such as TOKEN_LIMIT.
 	quantity = regexp.MustCompile(`(?i)[-_.](limit|count|size|length|rate|ttl|timeout|field|column)$`)
-	// secretValue matches a URL or DSN with credentials, and a private key.
+	// secretValue matches a URL or DSN with credentials, a bearer token, and a private key.
 	secretValue = regexp.MustCompile(`(?i)://[^/\s]*@|^[^\s/:]+:\S+@|PRIVATE KEY-----|` +
+		`\bbearer \S+$|[?&]sig=|;\s*(account|sharedaccess)key=|` +
 		`(passw(or)?d|pwd|secret|token|signature|api_?key)"?\s*[=:]`)
 
 	addressName = regexp.MustCompile(`(?i)(host|addr|address|broker|server|endpoint|url|uri|dsn|proxy|` +
