@@ -50,12 +50,37 @@ func TestPanicFitsTheTerminationMessage(t *testing.T) {
 	}
 }
 
+func panicsInBuild([]string) (topology.Topology, error) {
+	var descend func(int)
+	descend = func(depth int) {
+		if depth == 0 {
+			panic("no such pattern")
+		}
+		descend(depth - 1)
+	}
+	descend(30)
+	return nil, nil
+}
+
+func TestPanicInBuildFitsTheTerminationMessage(t *testing.T) {
+	var complaints bytes.Buffer
+	p := Program{Name: "shop", Build: panicsInBuild}
+	exit := p.main(t.Context(), nil, io.Discard, &complaints)
+	all := complaints.String()
+	tail := all[max(0, len(all)-tailBytes):]
+	const want = "no such pattern\nshop: at github.com/askback/askback/cli.panicsInBuild"
+	if exit != 1 || !strings.Contains(tail, want) {
+		t.Errorf("exit status %d, and the termination message should have the cause and its frame:\n%s", exit, tail)
+	}
+}
+
 func TestStayUp(t *testing.T) {
 	for name, c := range map[string]struct {
 		build         func([]string) (topology.Topology, error)
 		cause, metric string
 	}{
 		"a task fails": {panics, "negative Repeat count", `state="failed"`},
+		"Build panics": {panicsInBuild, "no such pattern", "askback_ready 0"},
 		"it cannot start": {
 			func([]string) (topology.Topology, error) { return nil, errors.New("no <such> table") },
 			"no &lt;such&gt; table", "askback_ready 0",

@@ -169,7 +169,8 @@ func (k *keeper) runKept(ctx context.Context) error {
 }
 
 // asKept changes the command line of a kept program, which only drains or parks the log. Its
-// successor has the addresses, and the savepoint that it began from may be gone.
+// successor has the addresses and takes the backups. The place of its own backups may be gone, and so
+// may the savepoint that it began from.
 func (l *line) asKept() {
 	how, dir, kept := strings.Cut(os.Getenv(keptVariable), " ")
 	if !kept || !l.service.keepProgram {
@@ -177,8 +178,13 @@ func (l *line) asKept() {
 	}
 	l.dir, l.drain, l.park, l.given["drain-timeout"] = dir, true, how == "park", true
 	l.service, l.http, l.json, l.kills, l.state.from = serviceFlags{}, "", false, 0, ""
+	l.state.choices = append(l.state.choices, local.Option[askback.Option](withoutBackups))
 	l.built = cmp.Or(os.Getenv(keptBuiltVariable), l.built)
 	l.impatient = os.Getenv(keptImpatientVariable) == "true"
+}
+
+func withoutBackups(c *local.Config) {
+	c.Schedule, c.IfLost, c.LostAgain = nil, "", nil
 }
 
 // patience is how long an impatient program waits for the outside, unless --drain-timeout is shorter.
@@ -186,6 +192,19 @@ const patience = 10 * time.Second
 
 // errGaveUp ends an impatient program. It has no remedy, since the next attempt follows by itself.
 var errGaveUp = errors.New("the earlier program gives up")
+
+// giveUpInBuild ends the process of an impatient program after its --drain-timeout, unless built is called
+// before. Build has no context, and may wait for ever for a service at its recorded address.
+func (l *line) giveUpInBuild(s *story) (built func()) {
+	if !l.impatient || l.drainLimit == 0 {
+		return func() {}
+	}
+	timer := time.AfterFunc(l.drainLimit, func() {
+		s.line("earlier", "its Build has not returned within %v (--drain-timeout)", l.drainLimit)
+		os.Exit(exitFailed)
+	})
+	return func() { timer.Stop() }
+}
 
 // giveUpAtOutage returns the option that makes a kept program impatient; nil if it is not.
 func (l *line) giveUpAtOutage(giveUp context.CancelCauseFunc) askback.Option {

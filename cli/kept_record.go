@@ -5,6 +5,8 @@ import (
 	"os"
 	"slices"
 	"strings"
+
+	"github.com/askback/askback/internal/local"
 )
 
 // A record is what a program was started with.
@@ -75,8 +77,16 @@ func (r record) words(name string, variable bool) [][]byte {
 	return all
 }
 
-// arguments returns the recorded command line. Secrets, and the settings that fresh names, have their
-// present values.
+// changesState reports whether a setting is one of our flags that replace or edit the state. A kept
+// program gets none. The log has either had the flag's effect, or the start with that flag has ended
+// on probation, and then the user may have withdrawn it since.
+func (s setting) changesState() bool {
+	flags := []string{local.Restore, local.DropState, local.RenameState, local.WriteAgain}
+	return s.Fixed && slices.Contains(flags, s.Name)
+}
+
+// arguments returns the recorded command line, without the flags that change state. Secrets, and the
+// settings that fresh names, have their present values.
 func (r record) arguments(now record, fresh []string) []string {
 	var words [][]byte
 	for _, name := range fresh { // flags that had their defaults
@@ -87,7 +97,7 @@ func (r record) arguments(now record, fresh []string) []string {
 	for i, s := range r.Settings {
 		secret := slices.ContainsFunc(r.Settings, func(other setting) bool { return other.Secret && s.same(other) })
 		switch {
-		case s.Variable:
+		case s.Variable, s.changesState():
 		case !secret && !slices.Contains(fresh, s.Name):
 			words = append(words, s.Words...)
 		case i == slices.IndexFunc(r.Settings, s.same):

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/cli"
@@ -36,6 +37,10 @@ func labels() cli.Program {
 			f.BoolVar(&crash, "crash", false, "")
 		},
 		Build: func([]string) (topology.Topology, error) {
+			catalog := os.Getenv("CATALOG_HOST")
+			if catalog != "" && !slices.Contains(accepted(), catalog) {
+				time.Sleep(time.Hour) // as a client that dials until it gets through
+			}
 			t := stream.New("labels")
 			in := stream.From(t, "in", stream.Generate(0, func(i int64) int64 { return i }).Rate(2000))
 			connects := func() *client { return &client{broker, password, os.Getenv("OPAQUE")} }
@@ -58,12 +63,13 @@ func labels() cli.Program {
 
 type client struct{ broker, password, opaque string }
 
+func accepted() []string { return strings.Fields(string(must.Get(os.ReadFile("outside")))) }
+
 func (c *client) Open(*stream.Context) error {
-	accepted := strings.Fields(string(must.Get(os.ReadFile("outside"))))
-	if !slices.Contains(accepted, c.broker) {
+	if !slices.Contains(accepted(), c.broker) {
 		return bolt.Outage(errors.New("the broker does not answer"))
 	}
-	if !slices.Contains(accepted, c.password) || !slices.Contains(accepted, c.opaque) {
+	if !slices.Contains(accepted(), c.password) || !slices.Contains(accepted(), c.opaque) {
 		return bolt.Permanent(errors.New("access denied"))
 	}
 	return nil
@@ -73,6 +79,12 @@ func (c *client) Open(*stream.Context) error {
 type volume struct {
 	*testing.T
 	dir string
+}
+
+func newVolume(t *testing.T) volume {
+	v := volume{t, t.TempDir()}
+	must.Do(t, os.Mkdir(filepath.Join(v.dir, "out"), 0o700))
+	return v
 }
 
 // run starts the program. Words are flags or variables, and outside is what its services accept.
@@ -133,13 +145,15 @@ func (v volume) checkNoneStored(values ...string) {
 	}))
 }
 
+// The settings of the first run of labels, and what its services accept then.
+const (
+	first   = "LABEL=old BROKER=a:9092 DB_PASSWORD=hunter2 OPAQUE=sesame2 HOSTNAME=pod-a "
+	outside = "a:9092 hunter2 sesame2"
+)
+
 func TestKeptSettings(t *testing.T) {
 	suite.System(t)
-	const (
-		first   = "LABEL=old BROKER=a:9092 DB_PASSWORD=hunter2 OPAQUE=sesame2 HOSTNAME=pod-a "
-		outside = "a:9092 hunter2 sesame2"
-		drains  = "first runs with --drain\n"
-	)
+	const drains = "first runs with --drain\n"
 	for name, c := range map[string]struct {
 		before, after, outside, says, never string
 	}{
@@ -166,8 +180,7 @@ func TestKeptSettings(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			v := volume{t, t.TempDir()}
-			must.Do(t, os.Mkdir(filepath.Join(v.dir, "out"), 0o700))
+			v := newVolume(t)
 			v.run(first+c.before+" --crash", outside, 3)
 			v.checkNoneStored("hunter2", "sesame2")
 			said := v.run(first+c.after, c.outside, 0)
@@ -181,4 +194,45 @@ func TestKeptSettings(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A restore that has failed on probation leaves the log as it was, and the next start may do without it.
+func TestKeptProgramAppliesNoWithdrawnRestore(t *testing.T) {
+	suite.System(t)
+	t.Parallel()
+	v := newVolume(t)
+	v.run(first+"--crash", outside, 3)
+	v.run(first+"--crash --restore=empty:mistake", "a:9092", 1)
+	said := v.run(first+"LABEL=new", outside, 0)
+	if strings.Contains(said, "from nothing") || strings.Contains(said, "has failed") {
+		t.Errorf("the kept program should only drain the log:\n%s", said)
+	}
+	v.checkOutput("new")
+}
+
+func TestKeptProgramNeedsNoPlaceForBackups(t *testing.T) {
+	suite.System(t)
+	t.Parallel()
+	v := newVolume(t)
+	v.run(first+"--crash --savepoint-dir=mount/backups --if-lost=resume", outside, 3)
+	mount := filepath.Join(v.dir, "mount")
+	must.Do(t, os.RemoveAll(mount))
+	must.Do(t, os.WriteFile(mount, nil, 0o600)) // no directory can be made there, as on a read-only root
+	said := v.run(first+"LABEL=new", outside, 0)
+	if strings.Contains(said, "has failed") {
+		t.Errorf("the first attempt should drain the log:\n%s", said)
+	}
+	v.checkOutput("new")
+}
+
+func TestKeptProgramThatWaitsInBuild(t *testing.T) {
+	suite.System(t)
+	t.Parallel()
+	v := newVolume(t)
+	v.run(first+"CATALOG_HOST=c --crash --drain-timeout=1s", outside+" c", 3)
+	said := v.run(first+"CATALOG_HOST=d LABEL=new", outside+" d", 0)
+	if !strings.Contains(said, "its Build has not returned within 1s") {
+		t.Errorf("the attempt with the recorded address should give up:\n%s", said)
+	}
+	v.checkOutput("new")
 }

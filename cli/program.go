@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"syscall"
@@ -15,6 +16,7 @@ import (
 	"github.com/askback/askback"
 	"github.com/askback/askback/internal/base/build"
 	"github.com/askback/askback/internal/base/interrupt"
+	"github.com/askback/askback/internal/base/stack"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/topology"
@@ -138,6 +140,20 @@ func (p *Program) build(l *line, flags []askback.Option) (topology.Topology, []a
 		options = p.Options()
 	}
 	return t, slices.Concat(options, flags), nil
+}
+
+// buildToRun is build for a local run. It returns a panic as an error, whose summary then ends the
+// output: the stack that Go prints would push the cause out of a termination message.
+func (p *Program) buildToRun(l *line, s *story) (t topology.Topology, options []askback.Option, err error) {
+	built := l.giveUpInBuild(s)
+	defer built()
+	defer func() {
+		if value := recover(); value != nil {
+			frames := stack.UserFirst(debug.Stack())
+			err = fmt.Errorf("the program panicked while it built its topology: %v\n%s", value, frames)
+		}
+	}()
+	return p.build(l, l.options())
 }
 
 // work is what the program does in a cluster. It returns only if it cannot.

@@ -64,7 +64,7 @@ func (p *Program) runServed(
 		s.out = complaints
 	}
 	keeper := l.newKeeper(s)
-	t, options, err := p.build(l, l.options())
+	t, options, err := p.buildToRun(l, s)
 	if err != nil {
 		return err
 	}
