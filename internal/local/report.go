@@ -3,6 +3,7 @@ package local
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
@@ -36,7 +37,19 @@ type Report struct {
 	Stuck          []executor.Call // of the tasks that were left behind
 }
 
-func (r *run) progress() Progress { return Progress{r.plan, time.Since(r.began), r.infos()} }
+// progress returns how the tasks stand, or how they ended if a rescue has restored them since.
+func (r *run) progress() Progress {
+	if r.isRescuing() {
+		return Progress{r.plan, time.Since(r.began), slices.Clone(r.last)}
+	}
+	return Progress{r.plan, time.Since(r.began), r.infos()}
+}
+
+func (r *run) isRescuing() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.rescuing
+}
 
 // infos returns how the tasks stand. A store that has failed is why their log takes nothing.
 func (r *run) infos() []executor.Info {
@@ -56,9 +69,7 @@ func (r *run) report() *Report {
 		Traffic: r.nats.Stats(), Stuck: r.stuck,
 	}
 	for n := range rep.Tasks {
-		if rep.Tasks[n].Problem = r.last[n].Problem; r.rescuing {
-			rep.Tasks[n] = r.last[n]
-		}
+		rep.Tasks[n].Problem = r.last[n].Problem
 	}
 	if r.moved {
 		rep.Changes = r.changes
@@ -105,6 +116,9 @@ func (r *run) watch(ctx context.Context) {
 
 // logProblems logs the problems that have begun since those that are known, and those that are over. It returns the present ones.
 func (r *run) logProblems(known []health.Problem) []health.Problem {
+	if r.isRescuing() { // a parked task shows no problem, and still has it
+		return known
+	}
 	var all []health.Problem
 	store := r.storeError()
 	for n := range r.tasks {

@@ -66,7 +66,11 @@ func (r *run) startOver(ctx context.Context, source string) (err error) {
 	if err != nil {
 		return err
 	}
-	return r.moveFromFile(ctx, natslog.Life{From: life.From, Spent: life.Spent}, nil)
+	// The file has had the effect of some choices. A log that was lost since knows nothing of them.
+	applied := slices.DeleteFunc(without(r.file.Spent, life.Spent), func(text string) bool {
+		return text == Restore+" "+source
+	})
+	return r.moveFromFile(ctx, natslog.Life{From: life.From, Spent: slices.Concat(life.Spent, applied)}, nil)
 }
 
 func (r *run) startEmpty(ctx context.Context, life natslog.Life) error {

@@ -44,8 +44,9 @@ backup:
   # "resume" repeats output since the backup, and skips input that is gone. If this lists sinks, it only lets those repeat.
   writeAgain: []
 
-# Replaces the job's state, once for each value: a savepoint (s3://… or a path in volumeMounts), or "empty:LABEL".
-# Sinks repeat their output since then, and input that is gone is lost. The value can stay.
+# Replaces the job's state, once for each value: a savepoint (s3://… or a path in volumeMounts), "point:LABEL" for
+# the restore point, or "empty:LABEL". Sinks repeat their output since then, and input that is gone is lost.
+# The value can stay.
 restoreFrom: ""
 
 # How long a drain may take. The pod's grace period is 30 s longer.

@@ -84,6 +84,18 @@ func TestRestoreFromASavepointOrFromNothing(t *testing.T) {
 	p.isWhole()
 }
 
+func TestRestoreAfterALostVolumePassesOverSpentFlags(t *testing.T) {
+	suite.System(t)
+	p := newPod(t)
+	backup := p.runsWithBackup("", "--drop-state=sum")
+	p.loseVolume()
+	p.runs("the job should begin from its backup", "", "--drop-state=sum", "--restore="+backup)
+	if !strings.Contains(p.log(), "--drop-state sum was for an earlier start") {
+		t.Errorf("the flag is not passed over:\n%s", p.log())
+	}
+	p.isWhole()
+}
+
 // damageLog flips a bit in the log of a job that has ended.
 func (p *pod) damageLog() {
 	block := must.Get(filepath.Glob(filepath.Join(p.dir, "store/jetstream/$G/streams/askback-shop/msgs/*.blk")))[0]

@@ -243,3 +243,15 @@ func TestStuckJobIsSaved(t *testing.T) {
 		})
 	}
 }
+
+// To save the state, a run restores its failed task. That must not look like a recovery.
+func TestProgressOfAFailedJobShowsTheFailure(t *testing.T) {
+	t.Parallel()
+	j, top := newJob(t), stream.New("job")
+	to(j, parser(j, top))
+	var last askback.Progress
+	j.mustFail(top, "negative", askback.OnProgress(func(p askback.Progress) { last = p }))
+	if !slices.ContainsFunc(last.Tasks, func(i askback.TaskInfo) bool { return i.State == askback.Failed }) {
+		t.Errorf("no task has failed: %+v", last.Tasks)
+	}
+}
