@@ -62,7 +62,7 @@ func (c keptCopy) write(r record) error {
 		return err
 	}
 	all := filepath.Dir(string(c))
-	return errors.Join(syncDir(string(c)), syncDir(all), syncDir(filepath.Dir(all)))
+	return errors.Join(dirsync.Sync(string(c)), dirsync.Sync(all), dirsync.Sync(filepath.Dir(all)))
 }
 
 // read returns the record, if it and the program are intact. Split parses the arguments of release 0.3.
@@ -199,12 +199,4 @@ func writeWhole(path string, from io.Reader, mode os.FileMode) error {
 		return errors.Join(err, os.Remove(file.Name()))
 	}
 	return os.Rename(file.Name(), path)
-}
-
-func syncDir(path string) error {
-	dir, err := dirsync.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
 }

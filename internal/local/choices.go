@@ -66,6 +66,7 @@ func (r *run) spend(spent []string) []string { return append(spent, without(r.op
 
 // leftOver tells of the choices that are given and have no effect; "" if there are none.
 func (r *run) leftOver(spent []string) string {
+	const passedOver = "was for an earlier start, and is passed over"
 	var all []string
 	fresh := append(without(r.opt.Choices, spent), r.again...)
 	for _, text := range slices.Compact(slices.Sorted(slices.Values(r.opt.Choices))) {
@@ -73,11 +74,11 @@ func (r *run) leftOver(spent []string) string {
 		switch {
 		case slices.Contains(fresh, text):
 		case source != "":
-			all = append(all, fmt.Sprintf("%s=%s was for an earlier start, and is passed over", Restore, savepoint.File(source)))
+			all = append(all, fmt.Sprintf("%s=%s %s", Restore, savepoint.File(source), passedOver))
 		default:
 			typed := strings.Replace(text, Restore+" ", Restore+"=", 1)
-			all = append(all, fmt.Sprintf("%s was for an earlier start, and is passed over (to apply it again, write %s)",
-				typed, renewed(text, spent)))
+			again := renewed(text, spent)
+			all = append(all, fmt.Sprintf("%s %s (to apply it again, write %s)", typed, passedOver, again))
 		}
 	}
 	return strings.Join(all, "; ")

@@ -53,7 +53,8 @@ func (r *run) restore(ctx context.Context) error {
 
 // restoreFlag returns what the user must add for a restore.
 func (r *run) restoreFlag(life natslog.Life) string {
-	if slices.Contains(life.Spent, Restore) && !slices.Contains(life.Lapsed, Restore) { // it was left on the command line
+	leftInPlace := slices.Contains(life.Spent, Restore) && !slices.Contains(life.Lapsed, Restore)
+	if leftInPlace {
 		return renewed(Restore, life.Spent) + " (in Go, one more askback.WithRestore)"
 	}
 	return Restore + " (askback.WithRestore)"

@@ -178,7 +178,8 @@ func (r *run) parting(ctx context.Context) (*savepoint.Manifest, savepoint.Block
 		return nil, nil, err
 	}
 	ends := savepoint.Reader{Steps: []string{}}
-	if err = ends.Read(ctx, store.Written()); errors.Is(err, savepoint.ErrDamaged) || errors.Is(err, natsstore.ErrGone) {
+	err = ends.Read(ctx, store.Written())
+	if errors.Is(err, savepoint.ErrDamaged) || errors.Is(err, natsstore.ErrGone) {
 		r.stopped.Failed = err.Error()
 		return nil, nil, nil
 	}
@@ -188,15 +189,19 @@ func (r *run) parting(ctx context.Context) (*savepoint.Manifest, savepoint.Block
 // cannotMove returns the error of a run that needs a parting savepoint, and finds none.
 func (r *run) cannotMove(choices savepoint.Choices) error {
 	const anew = ", or begin anew in another directory or under another name"
-	why := "the last run was not drained, or by a release without savepoints: run the earlier program, built with this release, with --drain (askback.WithDrain), and then this one" + anew +
+	why := "the last run was not drained, or by a release without savepoints: run the earlier program, " +
+		"built with this release, with --drain (askback.WithDrain), and then this one" + anew +
 		"; if that program crashes or hangs, take --park (askback.WithPark) in place of --drain"
 	switch {
 	case !r.drains():
-		why = fmt.Sprintf("the strategy %v takes no snapshots of bolts, so no state can move to it: run the program that made the log%s", r.strategy, anew)
+		why = fmt.Sprintf("the strategy %v takes no snapshots of bolts, so no state can move to it: "+
+			"run the program that made the log%s", r.strategy, anew)
 	case r.stopped.Complete:
-		why = "the input has ended, and the steps have given out their state: begin anew in another directory or under another name"
+		why = "the input has ended, and the steps have given out their state: " +
+			"begin anew in another directory or under another name"
 	case r.stopped.Failed != "":
-		why = fmt.Sprintf("the last stop has left no savepoint (%s): remove the cause, run the earlier program with --drain (askback.WithDrain), and then this one%s", r.stopped.Failed, anew)
+		why = fmt.Sprintf("the last stop has left no savepoint (%s): remove the cause, "+
+			"run the earlier program with --drain (askback.WithDrain), and then this one%s", r.stopped.Failed, anew)
 	}
 	if len(choices.Again) > 0 && r.drains() && !r.stopped.Complete {
 		why += "; if a sink refuses that drain, " + againElsewhere
@@ -228,7 +233,8 @@ func (r *run) beginEmpty(ctx context.Context) (err error) {
 		return err
 	}
 	if len(r.opt.Choices) > 0 {
-		r.onNotice(slog.LevelInfo, "state", "there is none yet, so this has no effect, now or at a later start: "+strings.Join(r.opt.Choices, " "))
+		text := "there is none yet, so this has no effect, now or at a later start: "
+		r.onNotice(slog.LevelInfo, "state", text+strings.Join(r.opt.Choices, " "))
 	}
 	r.tidy(ctx)
 	return nil
@@ -242,7 +248,8 @@ func (r *run) resume(ctx context.Context) (err error) {
 	}
 	r.keepParting(ctx, natslog.Stop{}, time.Time{}) // restore points may be turned off
 	r.tellLeftOver(r.log.Life().Spent)
-	if err := r.log.Note(ctx, func(life *natslog.Life) { life.Lapsed, life.Stuck = r.absent(*life), false }); err != nil {
+	err = r.log.Note(ctx, func(life *natslog.Life) { life.Lapsed, life.Stuck = r.absent(*life), false })
+	if err != nil {
 		return err
 	}
 	r.noteStop(ctx, natslog.Stop{Drained: r.stopped.Drained}) // it stays drained until input is read

@@ -41,8 +41,8 @@ func (r *run) sourceWithoutLog(ctx context.Context, backups []savepoint.File) (s
 	}
 	newest, err := backups[len(backups)-1].Check(ctx)
 	if err != nil {
-		return "", fmt.Errorf("askback: topology %q has no log, and cannot tell whether %s=%s was for an earlier start: %w\n"+
-			"remove the cause, or that backup", r.plan.Name, Restore, savepoint.File(source), err)
+		return "", fmt.Errorf("askback: topology %q has no log, and cannot tell whether %s=%s was for an earlier "+
+			"start: %w\nremove the cause, or that backup", r.plan.Name, Restore, savepoint.File(source), err)
 	}
 	return sourceOf(without(r.opt.Choices, newest.Spent)), nil
 }

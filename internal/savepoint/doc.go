@@ -13,7 +13,9 @@
 //   - A Start is what the tasks of another plan begin from: a store, and the user's Choices.
 //   - A Rewrite is a savepoint whose entries Editors have changed.
 //   - Compare tells the Changes from a manifest to the Declared steps of a program. An Intake picks a task's entries by the same rules.
-//   - A dormant step is one whose state stays, although the program no longer has it. Tasks keep it among their Remains.
+//   - A dormant step is one whose state stays, although the program no longer has it. Tasks keep it among their
+//     Remains.
+//   - A Position tells two steps apart that have exchanged their names.
 //
 // A task may write entries while it works, and revise them later. Its End follows when the topology stands
 // still, so the last revisions of all tasks are of one moment.

@@ -63,7 +63,8 @@ func (c *comparison) againstDormancy(old *Step) string {
 		return ""
 	}
 	if !c.matchesOwnState(former) {
-		return fmt.Sprintf("it was called %q before: if this is that step, say --rename-state %s=%[1]s", former, old.Name) + keep
+		return fmt.Sprintf("it was called %q before: if this is that step, say --rename-state %s=%[1]s",
+			former, old.Name) + keep
 	}
 	return fmt.Sprintf("it was called %q before, and another step has had that name since: to give the state back, "+
 		"say --rename-state %s=%[1]s, and rename or drop the state of that other step", former, old.Name) + keep
@@ -80,7 +81,8 @@ func (c *comparison) dormancyObstacle(old *Step) string {
 	case c.named(old.Name) != nil || c.named(old.Name+CombineSuffix) != nil:
 		return "another step has its name now, so keep it under a new one with --rename-state " + old.Name + "=NEW"
 	case old.Bytes > MaxDormant && !old.IsDormant():
-		return fmt.Sprintf("it has %d MiB, and at most %d MiB can stay dormant, so keep the step", old.Bytes>>20, MaxDormant>>20)
+		return fmt.Sprintf("it has %d MiB, and at most %d MiB can stay dormant, so keep the step",
+			old.Bytes>>20, MaxDormant>>20)
 	}
 	return ""
 }

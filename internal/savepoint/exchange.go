@@ -89,10 +89,11 @@ func (c *comparison) hasLink(l link) bool {
 // rival returns the old step of a name if the program has both names, and that one could take the state of old.
 func (c *comparison) rival(old *Step, name string) *Step {
 	other, heir := c.was.Step(name), c.named(name)
-	if other == nil || other == old || heir == nil || c.named(old.Name) == nil || old.Position.Order == 0 {
+	if other == nil || other == old || heir == nil || c.named(old.Name) == nil {
 		return nil
 	}
-	if heir.Role != old.Role || heir.Settings.Kind != old.Settings.Kind || old.combines() {
+	known := old.Position.Order > 0 && other.Position.Order > 0
+	if !known || heir.Role != old.Role || heir.Settings.Kind != old.Settings.Kind || old.combines() {
 		return nil
 	}
 	return other

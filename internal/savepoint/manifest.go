@@ -31,7 +31,8 @@ type Manifest struct {
 	Unordered []string `json:"unordered,omitzero"`
 	// FormerNames has the earlier names of each step that was renamed, the newest first.
 	FormerNames map[string][]string `json:"former_names,omitempty"`
-	// Additions has the fields and states that upgrades have added to each step, as Choices.Drop names them after "step.".
+	// Additions has the fields and states that upgrades have added to each step, as Choices.Drop names
+	// them after "step.".
 	Additions map[string][]string `json:"additions,omitempty"`
 }
 

@@ -62,7 +62,11 @@ type graphView struct {
 }
 
 func graphViewOf(query url.Values) graphView {
-	return graphView{Tab: query.Get("tab"), AllSteps: query.Get("steps") == "all", FullSize: query.Get("size") == "full"}
+	return graphView{
+		Tab:      query.Get("tab"),
+		AllSteps: query.Get("steps") == "all",
+		FullSize: query.Get("size") == "full",
+	}
 }
 
 // OtherSteps returns the address of the page with its internal operators folded if they are shown, and the reverse.

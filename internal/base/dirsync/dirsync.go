@@ -2,6 +2,7 @@
 package dirsync
 
 import (
+	"errors"
 	"os"
 	"runtime"
 )
@@ -16,4 +17,13 @@ func Open(dir string) (*os.File, error) {
 		return os.OpenFile(dir, os.O_WRONLY|backupSemantics, 0)
 	}
 	return os.Open(dir)
+}
+
+// Sync makes the names in a directory durable.
+func Sync(dir string) error {
+	file, err := Open(dir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(file.Sync(), file.Close())
 }

@@ -157,7 +157,8 @@ func isUnwritten(block []byte, offset int) bool {
 		}
 		offset = next
 	}
-	return bytes.Equal(block[end-checksumSize:end], make([]byte, checksumSize)) // a sector was written before it was full
+	// A sector was written before it was full.
+	return bytes.Equal(block[end-checksumSize:end], make([]byte, checksumSize))
 }
 
 // appendMessage appends a message without data. With tombstoneBit, and no subject or header, it is the

@@ -92,7 +92,7 @@ func replaceFile(path string, data []byte) error {
 		_ = os.Remove(temporary) // the next attempt overwrites it
 		return err
 	}
-	return syncDir(filepath.Dir(path))
+	return dirsync.Sync(filepath.Dir(path))
 }
 
 func syncFile(path string) error {
@@ -101,12 +101,4 @@ func syncFile(path string) error {
 		return err
 	}
 	return errors.Join(file.Sync(), file.Close())
-}
-
-func syncDir(path string) error {
-	dir, err := dirsync.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
 }

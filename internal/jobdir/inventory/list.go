@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+
+	"github.com/askback/askback/internal/base/dirsync"
 )
 
 // These functions run beside the server. They read only the heads of messages that are not listed yet.
@@ -39,7 +41,8 @@ func (k *Keeper) list(f folder, before *listed) (*listed, error) {
 		}
 	}
 	if before == nil || !bytes.Equal(before.Settings, s.text) { // the server syncs them only with each message
-		if err := errors.Join(syncFile(f.settings()), syncFile(f.checksum()), syncDir(string(f))); err != nil {
+		err := errors.Join(syncFile(f.settings()), syncFile(f.checksum()), dirsync.Sync(string(f)))
+		if err != nil {
 			return before, err
 		}
 	}
@@ -57,7 +60,7 @@ func (k *Keeper) list(f folder, before *listed) (*listed, error) {
 	if len(l.Blocks) == known {
 		return l, nil
 	}
-	return l, errors.Join(syncDir(f.messages()), syncDir(string(f)), syncDir(filepath.Dir(string(f))))
+	return l, errors.Join(dirsync.Sync(f.messages()), dirsync.Sync(string(f)), dirsync.Sync(filepath.Dir(string(f))))
 }
 
 // listBlock adds the new messages of a block to l, and syncs them.

@@ -102,7 +102,8 @@ func (r *routing) take(f savepoint.Flight, l *Link) {
 		r.note(f.To, savepoint.Dropped, "%s", count)
 		f.Tuples = 0 // its watermarks still count
 	case l == nil && r.branchEnds(&f):
-		r.note(f.To, savepoint.Warning, "%s: the program has no such step, so they pass it by like all later input", count)
+		r.note(f.To, savepoint.Warning, "%s: the program has no such step, "+
+			"so they pass it by like all later input", count)
 	case why != "" && r.unsure(&f):
 		r.note(f.To, savepoint.Refused, "%s: its output was down and may have some, so they must go straight to the sink: %s; or risk them twice with --write-again %s", count, why, r.now(f.To))
 	case why != "":

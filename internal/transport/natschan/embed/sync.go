@@ -21,7 +21,7 @@ func (s *Server) Sync() error {
 		case d.Type().IsRegular():
 			err = syncOpened(os.OpenFile(path, os.O_WRONLY, 0))
 		case d.IsDir():
-			err = syncOpened(dirsync.Open(path))
+			err = dirsync.Sync(path)
 		}
 		if errors.Is(err, fs.ErrNotExist) { // the server has removed it meanwhile
 			return nil
