@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/askback/askback/internal/base/stack"
+	"github.com/askback/askback/internal/base/withhold"
 	"github.com/askback/askback/msgid"
 )
 
@@ -30,7 +31,7 @@ type TupleError struct {
 func (e *TupleError) Error() string {
 	what := "could not go on"
 	if e.Tuple != "" {
-		what = "could not process tuple"
+		what = withhold.AtTuple
 		if e.ID != (msgid.ID{}) {
 			what += " " + e.ID.String()
 		}

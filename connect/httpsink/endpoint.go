@@ -18,6 +18,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/askback/askback/internal/base/withhold"
 	"github.com/askback/askback/msgid"
 )
 
@@ -96,13 +97,12 @@ func (a answer) rejected() bool {
 // rejection is the error of a value that is rejected.
 func (a answer) rejection() error { return fmt.Errorf("%w: %.*q", a.err, maxQuoted, a.said) }
 
-// outage is the error of a request that is repeated. Package withhold knows the words "could not process
-// tuple", and keeps what follows the id from users who may not read state.
+// outage is the error of a request that is repeated. What the server says is private.
 func (a answer) outage(first msgid.ID) error {
 	if a.said == "" {
 		return a.err
 	}
-	return fmt.Errorf("%w. The server could not process tuple %v and says %.*q", a.err, first, maxQuoted, a.said)
+	return fmt.Errorf("%w. The server %s %v and says %.*q", a.err, withhold.AtTuple, first, maxQuoted, a.said)
 }
 
 // request makes one attempt. Its error is only text, so that nobody can unwrap a secret.

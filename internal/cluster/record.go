@@ -172,6 +172,8 @@ type Loss struct {
 	Cause      string    `json:"cause"`
 	LastSeen   time.Time `json:"last_seen"`   // its last sign of life
 	DetectedAt time.Time `json:"detected_at"` // when it was declared lost
+	// Silent is the worker if nimbus has given it up for its silence. It is neither stored nor sent.
+	Silent WorkerSlot `json:"-"`
 }
 
 // A Level is how much workers log, until a moment.

@@ -9,6 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/withhold"
 	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/task/guard"
@@ -160,7 +161,7 @@ func (c *consumer) giveUp(t tuple.Tuple, reason string, err error) {
 
 func (l *loop) logGivenUp(id zap.Field, err error) {
 	if n := l.lost.Dead + l.lost.Dropped; n <= 10 || n&(n-1) == 0 { // a log line for each of a million is of no use
-		l.cfg.Log.Warn("tuple given up", id, zap.Uint64("given up so far", n), zap.Error(err))
+		l.cfg.Log.Warn(withhold.GivenUp, id, zap.Uint64("given up so far", n), zap.Error(err))
 	}
 }
 

@@ -171,9 +171,11 @@ func (c *Client) trySubmit(ctx context.Context, s Submission) (*cluster.Record, 
 			return nil, err
 		}
 		record, err := c.requestSubmit(ctx, s, cluster.Artefact{SHA256: sha, Size: size})
-		if refused := (*cluster.RequestError)(nil); !errors.As(err, &refused) || !strings.Contains(refused.Text, artefact.ErrMissing.Error()) {
+		// Of a new topology only the program can be missing: its name is free by now. With Resume it is the
+		// topology that is missing, or submitProgram tries again.
+		if s.Resume || cluster.CodeOf(err) != cluster.CodeNotFound {
 			return record, err
-		} // the name is free by now
+		}
 	}
 	a, err := artefact.Put(ctx, c.nc, c.user, c.subjects, s.Path, s.Progress)
 	if err != nil {

@@ -193,6 +193,7 @@ func stored(r *cluster.Record) *cluster.Record {
 		p.Tasks = slices.Clone(p.Tasks)
 		if l := p.Lost; l != nil {
 			p.Lost = &cluster.Loss{Cause: l.Cause, LastSeen: l.LastSeen.Round(0), DetectedAt: l.DetectedAt.Round(0)}
+			p.Lost.Silent = l.Silent // only the oracle reads it
 		}
 	}
 	return &c

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -23,6 +22,7 @@ type oracle struct {
 	causes  map[taskOf]int                       // how often it should be
 	damaged bool                                 // NATS has lost writes: promises may be broken
 	last    map[cluster.Instance]*cluster.Record // its newest record
+	offered map[cluster.Loss]cluster.WorkerSlot  // the worker whose death a supervisor has reported so
 	handovers
 	restores
 }
@@ -38,6 +38,7 @@ func (o *oracle) init(w *World) {
 		w: w, ended: map[cluster.Instance]bool{}, killed: map[cluster.Instance]bool{},
 		wanted: map[cluster.Instance]bool{}, killAsk: map[string]bool{}, starts: map[taskOf]int{}, causes: map[taskOf]int{},
 		last: map[cluster.Instance]*cluster.Record{}, handovers: newHandovers(), restores: newRestores(),
+		offered: map[cluster.Loss]cluster.WorkerSlot{},
 	}
 }
 
@@ -221,10 +222,12 @@ func (o *oracle) moved(was, r *cluster.Record) {
 			continue
 		}
 		for _, p := range r.Placement {
-			if slices.Contains(p.Tasks, alias) && p.Lost != nil && strings.Contains(p.Lost.Cause, from+" were silent") {
-				host, number, _ := strings.Cut(from, "/")
-				slot, _ := strconv.Atoi(number)
-				o.rightlyLost(r, alias, host, slot)
+			if !slices.Contains(p.Tasks, alias) || p.Lost == nil {
+				continue
+			}
+			silent := p.Lost.Silent
+			if from == fmt.Sprintf("%s/%d", silent.Supervisor, silent.Number) {
+				o.rightlyLost(r, alias, silent.Supervisor, silent.Number)
 			}
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
@@ -79,6 +78,7 @@ func (wk *worker) reportStandbys() (all []status.Standby) {
 }
 
 func (m slotEnv) Offer(q *cluster.Offer) {
+	m.w.oracle.offered[q.Loss] = q.Slot
 	if m.w.bug(NotHeldBack) {
 		m.core.Offered(m.clock(), q, 0)
 	}
@@ -164,7 +164,10 @@ func (o *oracle) restarted(wk *worker) {
 // lostBy reports whether a task is where it is because the worker in a slot has died.
 func (w *World) lostBy(slot cluster.WorkerSlot, alias msgid.Alias) bool {
 	return slices.ContainsFunc(w.oracle.recordOf(slot.Instance).Placement, func(p cluster.Placement) bool {
-		return slices.Contains(p.Tasks, alias) && p.Lost != nil && strings.Contains(p.Lost.Cause, slot.String())
+		if !slices.Contains(p.Tasks, alias) || p.Lost == nil {
+			return false
+		}
+		return p.Lost.Silent == slot || w.oracle.offered[*p.Lost] == slot
 	})
 }
 

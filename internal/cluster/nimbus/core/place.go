@@ -75,6 +75,7 @@ func (c *Core) losses(now time.Time) losses {
 	for _, t := range c.topologies {
 		for p, w := range t.all {
 			if loss, gone := c.lost(now, p, w); gone {
+				loss.Silent = t.record.WorkerSlot(p)
 				all[t.record.WorkerSlot(p)] = loss
 			}
 		}
