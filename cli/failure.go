@@ -16,20 +16,24 @@ import (
 // advise gives the error of a failed run the remedy of the command line, unless it has a better one.
 // Resumes tells whether the same command would go on from this program's log.
 func (l *line) advise(err error, resumes bool) error {
-	if errors.Is(err, bolt.ErrOutputExists) { // the sink has named the remedy, and the program is not at fault
-		return err
+	cause := failure.CauseOf(err)
+	if errors.Is(err, bolt.ErrOutputExists) || cause == failure.Setting {
+		return err // the connector has said what is wrong, and no step is at fault
 	}
 	saved := errors.Is(err, local.ErrSaved)
 	failed, atTuple := errors.AsType[*bolt.TupleError](err)
 	if saved && !atTuple {
 		return fmt.Errorf("%w\nthe state is saved: the next run may be a changed program", err)
 	}
-	if !atTuple || !resumes || failure.RemedyOf(err) != "" {
+	own := failure.RemedyOf(err)
+	if !atTuple || !resumes || own != "" && cause != failure.Unknown {
 		return err
 	}
 	remedy := "nothing is lost: repair the program and run the same command again, " +
 		"which goes on at that tuple, in the step that has failed"
 	switch {
+	case own != "" && (saved || !l.drain):
+		remedy = "nothing is lost: " + own
 	case saved:
 		remedy += "; the repair may change the graph as an upgrade may"
 	case l.drain:

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -71,6 +73,28 @@ func TestPanicInBuildFitsTheTerminationMessage(t *testing.T) {
 	const want = "no such pattern\nshop: at github.com/askback/askback/cli.panicsInBuild"
 	if exit != 1 || !strings.Contains(tail, want) {
 		t.Errorf("exit status %d, and the termination message should have the cause and its frame:\n%s", exit, tail)
+	}
+}
+
+func TestOnlyTheRemedyThatApplies(t *testing.T) {
+	dir := t.TempDir()
+	must.Do(t, os.WriteFile(filepath.Join(dir, "bad"), []byte("1\ntwo\n"), 0o600))
+	for file, want := range map[string][]string{
+		"missing": {"no such file or directory"},
+		"bad":     {"bad:2", "shop: nothing is lost: to go on without such records, declare DeadLetters"},
+	} {
+		p := Program{Name: "shop", Build: func([]string) (topology.Topology, error) {
+			top := stream.New("shop")
+			in := stream.From(top, "in", files.Read(format.JSON[int](), filepath.Join(dir, file)))
+			stream.To(in, "out", files.Write(format.JSON[int](), filepath.Join(t.TempDir(), "out")))
+			return top, nil
+		}}
+		var complaints bytes.Buffer
+		p.main(t.Context(), []string{"--dir", t.TempDir()}, io.Discard, &complaints)
+		lines := strings.Split(strings.TrimSpace(complaints.String()), "\n")
+		if !slices.EqualFunc(lines, want, strings.Contains) || strings.Count(complaints.String(), "DeadLetters") > 1 {
+			t.Errorf("want lines with %q:\n%s", want, &complaints)
+		}
 	}
 }
 

@@ -22,6 +22,7 @@ import (
 	"github.com/askback/askback/internal/executor/inject"
 	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/local"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/internal/stored"
 )
@@ -279,7 +280,7 @@ func (s *story) progress(p askback.Progress) {
 }
 
 func (s *story) recovery(r askback.Recovery) {
-	cause, _, _ := strings.Cut(fmt.Sprint(r.Cause), "\n") // without the stack of a panic
+	cause := status.OneLine(r.Cause) // without the stack of a panic
 	if r.Promoted {
 		cause += " · its standby took over"
 	}

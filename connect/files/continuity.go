@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/connector/source/reading"
 )
 
@@ -72,12 +73,18 @@ func (r *follower) lost(ctx context.Context, file *followedFile, h home, unread 
 	}
 	switch {
 	case h.changed != "" && !t.rereadChanged && !t.skipChanged:
-		return bolt.Permanent(fmt.Errorf("%w: %s begins as before and has no longer all of its %d bytes, of which %d lines were read: it has lost its end, as in a power cut, or was edited. "+
-			"Go on behind that length with SkipChanged, or read the whole file again with RereadChanged"+ifReplayed, ErrChanged, h.changed, file.Size, line))
+		gone := fmt.Errorf("%w: %s begins as before and has no longer all of its %d bytes, "+
+			"of which %d lines were read: it has lost its end, as in a power cut, or was edited",
+			ErrChanged, h.changed, file.Size, line)
+		remedy := "go on behind that length with SkipChanged, or read the whole file again with RereadChanged"
+		return bolt.Permanent(failure.WithRemedy(gone, remedy+ifReplayed))
 	case h.changed != "": // its successor tells
 	case unread > 0 && !t.skipLost:
-		return bolt.Permanent(fmt.Errorf("%w: the file that was %s has been deleted, moved away or truncated with at least %d bytes still to be read, behind line %d: "+
-			"put it or its archive back as %s.old, or go on without these bytes with SkipLost"+ifReplayed, ErrChanged, r.Path, unread, line, file.Base))
+		gone := fmt.Errorf("%w: the file that was %s has been deleted, moved away or truncated "+
+			"with at least %d bytes still to be read, behind line %d", ErrChanged, r.Path, unread, line)
+		remedy := "put it or its archive back as " + string(file.Base) + ".old, " +
+			"or go on without these bytes with SkipLost"
+		return bolt.Permanent(failure.WithRemedy(gone, remedy+ifReplayed))
 	case unread > 0:
 		r.report(ctx, saySkipped, unread, line, r.Path)
 	default:
@@ -155,8 +162,11 @@ func (t *tracker) vouch(ctx context.Context, f *logFile, before *claim, q sequen
 	case before.home != nil || before.changed != nil:
 	case f.real == f.base && unproven && !before.ended: // its reader tells
 	case f.real != f.base && unproven && !t.skipLost:
-		return 0, bolt.Permanent(fmt.Errorf("%w: %s was rotated while it was not followed, and the file that was being read is gone with all before %s: "+
-			"put these files or their archives back under rotated names, such as %s.old for the first, or go on without them with SkipLost"+ifReplayed, ErrChanged, f.log, f.path, f.base))
+		gone := fmt.Errorf("%w: %s was rotated while it was not followed, "+
+			"and the file that was being read is gone with all before %s", ErrChanged, f.log, f.path)
+		remedy := "put these files or their archives back under rotated names, " +
+			"such as " + f.base + ".old for the first, or go on without them with SkipLost"
+		return 0, bolt.Permanent(failure.WithRemedy(gone, remedy+ifReplayed))
 	default:
 		t.report(ctx, key, sayGap, f.log, f.path)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect"
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/connector/scan"
 	"github.com/askback/askback/internal/connector/source"
 	"github.com/askback/askback/internal/connector/source/reading"
@@ -193,7 +194,8 @@ func (f *folder) lost(ctx context.Context, d delivery, err error) error {
 		reading.TaskOf(ctx).Warn("the source goes on without a file", err)
 		return io.EOF
 	}
-	return bolt.Permanent(fmt.Errorf("%w: move it back, or go on without these records with SkipLost"+ifReplayed, err))
+	const remedy = "move it back, or go on without these records with SkipLost" + ifReplayed
+	return bolt.Permanent(failure.WithRemedy(err, remedy))
 }
 
 // Gone implements source.Prober.

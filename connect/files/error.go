@@ -19,7 +19,7 @@ import (
 
 var (
 	// ErrNoFiles is returned by Open and Total when a pattern names no regular file.
-	ErrNoFiles = errors.New("no files")
+	ErrNoFiles = failure.New(failure.Setting, "no files")
 	// ErrChanged is returned by Seek and by Next when a file that is still to be read is gone, has become shorter, or has
 	// other content than when it was listed. Such input cannot be replayed. Read fails with it likewise, and
 	// Follow when a file with unread records is gone.

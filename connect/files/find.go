@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/bmatcuk/doublestar/v4"
+
+	"github.com/askback/askback/internal/base/failure"
 )
 
 // A selection says which files a source reads.
@@ -47,7 +49,7 @@ func (s selection) find(pattern string) ([]string, error) {
 	case err == nil || s.excludes(filepath.Clean(pattern)):
 		return []string{filepath.Clean(pattern)}, nil
 	case !strings.ContainsAny(pattern, `*?[{\`):
-		return nil, outage(err)
+		return nil, outage(failure.WithCause(err, failure.Setting))
 	}
 	base, glob := doublestar.SplitPattern(filepath.ToSlash(filepath.Clean(pattern)))
 	// Without NoFollow a link to a directory above itself would be walked dozens of times.

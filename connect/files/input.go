@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"sync"
+
+	"github.com/askback/askback/internal/base/failure"
 )
 
 // input is what the tasks of a source share in one process, over all their incarnations.
@@ -92,8 +94,9 @@ func (in *input) insist(index int, list *fileList) error {
 	case in.agreed == nil || in.agreedBy == index:
 		in.agreed, in.agreedBy = list, index
 	case in.agreed.names != list.names:
-		return fmt.Errorf("%w: task %d of the source began with %d files, and task %d with %d that are not the same: "+listAnew,
+		differ := fmt.Errorf("%w: task %d of the source began with %d files, and task %d with %d that are not the same",
 			ErrChanged, in.agreedBy, len(in.agreed.files), index, len(list.files))
+		return failure.WithRemedy(differ, listAnew)
 	}
 	return nil
 }

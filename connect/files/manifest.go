@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/connector/source/position"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/tuple"
@@ -110,8 +111,9 @@ func (s selection) reconcile(of *sketch, count uint64, sample, newest int64, byN
 		entries, ok = of.against(slices.DeleteFunc(slices.Clone(now), func(f foundFile) bool { return f.modified > newest }))
 	}
 	if !ok {
-		return nil, fmt.Errorf("%w: the run began with %d files, there are %d now, and more than %d differ: undo the changes, or "+listAnew,
+		differ := fmt.Errorf("%w: the run began with %d files, there are %d now, and more than %d differ",
 			ErrChanged, count, len(now), sketchFinds)
+		return nil, failure.WithRemedy(differ, "undo the changes, or "+listAnew)
 	}
 	files := named(entries, found)
 	if len(files) < len(entries) && len(s.exclude) > 0 { // Exclude may be newer than the list
@@ -120,8 +122,9 @@ func (s selection) reconcile(of *sketch, count uint64, sample, newest int64, byN
 		}
 	}
 	if len(files) < len(entries) {
-		return nil, fmt.Errorf("%w: of the %d files that the run began with, %d are not there any more: put them back, or "+listAnew,
+		gone := fmt.Errorf("%w: of the %d files that the run began with, %d are not there any more",
 			ErrChanged, count, len(entries)-len(files))
+		return nil, failure.WithRemedy(gone, "put them back, or "+listAnew)
 	}
 	return files, nil
 }

@@ -10,6 +10,7 @@ import (
 	"os"
 	"syscall"
 
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/connector/scan"
 	"github.com/askback/askback/internal/connector/source/reading"
 )
@@ -85,7 +86,7 @@ func (f inputFile) open(ctx context.Context, sample int64, space []byte) (*opene
 	file, err := openFile(f.path)
 	switch {
 	case absent(err):
-		return nil, fmt.Errorf("%w: %w: %s", ErrChanged, err, putBack)
+		return nil, failure.WithRemedy(fmt.Errorf("%w: %w", ErrChanged, err), putBack)
 	case errors.Is(err, fs.ErrPermission):
 		return nil, fmt.Errorf("%w: allow it, or leave the file out with Exclude", outage(err))
 	case err != nil:
@@ -196,9 +197,11 @@ func (o *openedFile) modified() (int64, error) {
 func (o *openedFile) fail(err error) error {
 	switch err {
 	case io.EOF:
-		err = fmt.Errorf("%w: %s had %d bytes and is shorter now: %s", ErrChanged, o.path, o.size, putBack)
+		err = fmt.Errorf("%w: %s had %d bytes and is shorter now", ErrChanged, o.path, o.size)
+		err = failure.WithRemedy(err, putBack)
 	case errOther:
-		err = fmt.Errorf("%w: %s has other content than when the run began: %s", ErrChanged, o.path, putBack)
+		err = fmt.Errorf("%w: %s has other content than when the run began", ErrChanged, o.path)
+		err = failure.WithRemedy(err, putBack)
 	}
 	o.failed = outage(err)
 	return o.failed

@@ -172,7 +172,8 @@ func (in *input) judge(r *receiver, err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, errChanged), errors.Is(err, errLost), gone && time.Since(in.missing) >= doubtFor:
-		return bolt.Permanent(failure.InputGone.Errorf("journal %s: %w; restore the stream, or "+reading.Restore, r.opt.Stream, err))
+		err = failure.InputGone.Errorf("journal %s: %w", r.opt.Stream, err)
+		return bolt.Permanent(failure.WithRemedy(err, "restore the stream, or "+reading.Restore))
 	}
 	return r.away(err)
 }

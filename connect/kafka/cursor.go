@@ -308,7 +308,9 @@ func (c *cursor) lostGoingOn(to position, what, how string) error {
 		return nil
 	}
 	if !c.acceptLoss {
-		return bolt.Permanent(failure.InputGone.Errorf("kafka: %s; to go on %s, declare AcceptLoss; if a replay needs the records, %s%s", what, how, reading.Restore, c.orElse))
+		remedy := "to go on " + how + ", declare AcceptLoss; if a replay needs the records, " +
+			reading.Restore + c.orElse
+		return bolt.Permanent(&failure.Error{Cause: failure.InputGone, Public: "kafka: " + what, Remedy: remedy})
 	}
 	slog.Warn("kafka: "+what+"; AcceptLoss goes on", "partition", c.id.String(), "offset", to.Offset)
 	c.at = to

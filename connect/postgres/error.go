@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/msgid"
 )
 
@@ -60,7 +61,7 @@ func (c *Config) in(task bolt.Task, err error) error {
 	case errors.Is(err, bolt.ErrOutputExists), errors.Is(err, ErrLost):
 		return bolt.Permanent(err)
 	case remedyFor(err) != "":
-		return bolt.Permanent(fmt.Errorf("%w: %s, or correct the Config", err, remedyFor(err)))
+		return bolt.Permanent(failure.Setting.Errorf("%w: %s, or correct the Config", err, remedyFor(err)))
 	case again(err), sqlState(err) != "": // an administrator can mend it meanwhile
 		return bolt.Outage(err)
 	}
@@ -72,7 +73,8 @@ func (c *Config) whole(err error) error {
 	if !errors.As(err, new(*RejectedError)) || bolt.IsPermanent(err) {
 		return err
 	}
-	return bolt.Permanent(fmt.Errorf("%w: repair the table or the program and resume, or give the sink DeadLetters or Drop", err))
+	const remedy = "repair the table or the program and resume, or give the sink DeadLetters or Drop"
+	return bolt.Permanent(failure.WithRemedy(err, remedy))
 }
 
 // errAgain marks an error that the same transaction may not meet again.

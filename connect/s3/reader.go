@@ -237,8 +237,10 @@ func (r *reader) blame(err error) error {
 		return err
 	case bucket.Missing(r.broken) || bucket.Changed(r.broken):
 		_, etag := cutName(r.name)
-		return bolt.Permanent(failure.InputGone.Errorf("%s was removed or replaced, and the source still needs it: bring back the version with the ETag %s, or leave it out with Exclude; "+
-			"if a replay needs its records, also %s", r.Path, etag, reading.Restore))
+		gone := failure.InputGone.Errorf("%s was removed or replaced, and the source still needs it", r.Path)
+		remedy := "bring back the version with the ETag " + etag + ", or leave it out with Exclude; " +
+			"if a replay needs its records, also " + reading.Restore
+		return bolt.Permanent(failure.WithRemedy(gone, remedy))
 	case r.broken != nil:
 		return outage(r.broken)
 	case err == r.Failed:

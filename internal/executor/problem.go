@@ -3,10 +3,10 @@ package executor
 import (
 	"errors"
 	"fmt"
-	"strings"
 	"sync/atomic"
 	"time"
 
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/status"
@@ -187,7 +187,7 @@ func (e *Executor) Problem() *health.Problem {
 
 // problem returns the kind and the text of a streak of failures, without the stack of a panic.
 func (s *streak) problem() (health.Kind, string) {
-	cause, _, _ := strings.Cut(s.err.Error(), "\n")
+	cause := failure.Line(s.err)
 	if s.outage {
 		return health.Outage, outside(cause)
 	}
@@ -199,7 +199,7 @@ func (s *streak) problem() (health.Kind, string) {
 func (s *streak) starting(since, now time.Time) (health.Kind, time.Time, string) {
 	text := fmt.Sprintf("has been starting for %d s", int(now.Sub(since).Seconds()))
 	if s.outage {
-		cause, _, _ := strings.Cut(s.err.Error(), "\n")
+		cause := failure.Line(s.err)
 		return health.Outage, s.since, text + " after an outage, and may still wait for the outside: " + cause
 	}
 	return health.Call, since, text + ": it reads large state, its input, output or log does not answer, or Prepare, Open or Restore does not return"

@@ -45,19 +45,27 @@ func (r *run) outcome(ctx context.Context, err error) error {
 			r.opt.Log.Warn("cannot note in the log that the run has failed", "error", unnoted)
 		}
 	}
-	return withRestore(err, r.restoreRemedy())
+	return r.withRestore(err)
 }
 
 // withRestore gives the error of a task the remedy of a restore, if that mends its cause. A restore
 // repeats output, so an exact remedy that the error already has comes first.
-func withRestore(err error, restore string) error {
+func (r *run) withRestore(err error) error {
+	restore := r.restoreRemedy()
 	cause := failure.CauseOf(err)
 	atTuple := errors.As(err, new(*bolt.TupleError))
 	if restore == "" || atTuple || !cause.NeedsRestore() {
 		return err
 	}
 	exact := failure.RemedyOf(err)
+	life := r.log.Life()
 	switch {
+	case cause == failure.ReplayDiffers && exact != "": // the sink knows whether a restore helps it
+		return err
+	case cause == failure.InputGone && exact != "" && timesIn(life.Spent, Restore) == 0: // the source names the restore
+		restore = fmt.Sprintf("%s; --restore-dry-run prints what %v loses and repeats", exact, life.Point)
+	case cause == failure.InputGone && exact != "": // the flag may have to be repeated
+		restore = exact + "; " + restore
 	case cause == failure.ProgramDiffers && exact != "":
 		restore = exact + "; if that program is gone, " + restore
 	case cause != failure.Damaged:

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/operator/contract"
@@ -129,7 +130,8 @@ func (h Host) FailRecord(err error, t *Type, v Ref) {
 
 func (h Host) blameRecord(err error, t *Type, v Ref) {
 	if b := &h.x.blame; h.x.steps[0].Reading.Reject == nil {
-		h.FailFor(fmt.Errorf("%w; to go on without such records, declare DeadLetters[[]byte] or Drop on the source", err), t, v)
+		const remedy = "to go on without such records, declare DeadLetters[[]byte] or Drop on the source"
+		h.FailFor(failure.WithRemedy(err, remedy), t, v)
 	} else if b.Fault == nil {
 		b.Fault = fmt.Errorf("step %q: %w", h.step.Name, err)
 	}

@@ -10,7 +10,8 @@
 //		err = failure.WithRemedy(err, "--restore goes on from the restore point")
 //	}
 //
-// Code decides by the cause, never by the text.
+// Code decides by the cause, never by the text. The private part of an error, which quotes the user's
+// data, must stay recognizable in records and logs. So it follows a mark of package withhold.
 package failure
 
 import (
@@ -41,7 +42,8 @@ const (
 	OutputLost Cause = "output-lost"
 	// OutputTaken means that another run of the job writes to a sink's output.
 	OutputTaken Cause = "output-taken"
-	// Setting means that an address, a name, a credential or an option is wrong.
+	// Setting means that an address, a name, a credential or an option is wrong. The error says which.
+	// Neither the program's steps nor a tuple are at fault, so the run adds no remedy.
 	Setting Cause = "setting"
 )
 
@@ -56,21 +58,20 @@ func (c Cause) NeedsRestore() bool {
 	return c == Damaged || c == InputGone || c == ProgramDiffers || c == ReplayDiffers
 }
 
-// An Error is a failure with its cause. It prints as "Public: Private: Err", without the parts that
-// are empty, and then the remedy on a line of its own.
+// An Error is a failure with its cause. It prints as "Public: Err", without a part that
+// is empty, and then the remedy on a line of its own.
 type Error struct {
-	Cause   Cause  // Unknown: that of Err
-	Public  string // what has failed; anyone who may see the job may read it
-	Private string // may quote the user's data
-	Remedy  string // one thing to do, which replaces the remedy of Err; "": that of Err
-	Err     error  // may be nil
+	Cause  Cause  // Unknown: that of Err
+	Public string // what has failed; anyone who may see the job may read it
+	Remedy string // one thing to do, which replaces the remedy of Err; "": that of Err
+	Err    error  // may be nil
 
 	final bool // Remedy replaces that of Err even if it is ""
 }
 
 // Error returns the text of the failure, with its remedy on the last line.
 func (e *Error) Error() string {
-	parts := []string{e.Public, e.Private, Text(e.Err)}
+	parts := []string{e.Public, Text(e.Err)}
 	parts = slices.DeleteFunc(parts, func(part string) bool { return part == "" })
 	text := strings.Join(parts, ": ")
 	remedy := RemedyOf(e)
@@ -149,7 +150,7 @@ func Text(err error) string {
 
 // Line returns the first line of the text of err, and its remedy on the same line.
 func Line(err error) string {
-	line, _, _ := strings.Cut(Text(err), "\n")
+	line := firstLine(Text(err))
 	remedy := RemedyOf(err)
 	if remedy == "" {
 		return line
@@ -157,18 +158,22 @@ func Line(err error) string {
 	return line + "; " + remedy
 }
 
-// PublicOf returns the text of err with a note in place of each private part.
-func PublicOf(err error, note string) string {
-	if err == nil {
-		return ""
+// firstLine returns the first line of a text. If that announces an indented list, the list is part of
+// it: PostgreSQL's driver gives the reason for each address so.
+func firstLine(text string) string {
+	line, rest, _ := strings.Cut(text, "\n")
+	if !strings.HasSuffix(line, ":") {
+		return line
 	}
-	text := err.Error()
-	for _, e := range within(err) {
-		if e.Private != "" {
-			text = strings.ReplaceAll(text, e.Private, note)
+	separator := " "
+	for item := range strings.Lines(rest) {
+		if !strings.HasPrefix(item, "\t") {
+			break
 		}
+		line += separator + strings.TrimSpace(item)
+		separator = "; "
 	}
-	return text
+	return line
 }
 
 // within returns the Errors in the tree of err, the outermost first.

@@ -8,7 +8,7 @@ import (
 )
 
 func TestOneRemedyOnTheLastLine(t *testing.T) {
-	inner := &Error{Cause: InputGone, Public: "read", Private: "key 7", Remedy: "wait", Err: io.EOF}
+	inner := &Error{Cause: InputGone, Public: "read: key 7", Remedy: "wait", Err: io.EOF}
 	wrapped := fmt.Errorf("task a.0: %w; it has ended", inner)
 	other := &Error{Cause: Setting, Public: "close", Remedy: "look"}
 	for _, c := range []struct {
@@ -34,10 +34,15 @@ func TestOneRemedyOnTheLastLine(t *testing.T) {
 	}
 }
 
-func TestPublicOf(t *testing.T) {
-	err := fmt.Errorf("task a.0: %w", &Error{Public: "read", Private: "key 7", Remedy: "wait"})
-	got := PublicOf(err, "(withheld)")
-	if got != "task a.0: read: (withheld)\nwait" {
-		t.Errorf("got %q", got)
+func TestLine(t *testing.T) {
+	for text, want := range map[string]string{
+		"refused":                             "refused; wait",
+		"panic: x\ngoroutine 7:\n\tmain.go":   "panic: x; wait",
+		"connect:\n\ta: no TLS\n\tb: no\nend": "connect: a: no TLS; b: no; wait",
+	} {
+		got := Line(WithRemedy(errors.New(text), "wait"))
+		if got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
 	}
 }

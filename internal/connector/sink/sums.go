@@ -89,11 +89,15 @@ func (r *Runtime) Void() {
 func (r *Runtime) Diverged(last msgid.ID, option string) error {
 	remedy := cmp.Or(r.remedies.Diverged, "Otherwise resume with the sink declared "+option+
 		", which keeps all state and may write values twice; then drain and remove the option")
-	return bolt.Permanent(failure.ReplayDiffers.Errorf("%w: sink %q has committed the values up to %v, and now gets other ones in their place, which it would leave out. "+
-		"The log has gone back, as after a power cut; or the program was changed without a drain, or is not deterministic; or a second job runs from a copy of the log. "+
-		"Nothing is lost: stop any second job. If the program was changed, run the earlier one with --drain. "+
-		"%s. If a step reads the machine's clock or random numbers, use Now and Rand of its context, or each crash may end like this",
-		bolt.ErrOutputExists, r.task.Alias.Operator, last, remedy))
+	differs := failure.ReplayDiffers.Errorf("%w: sink %q has committed the values up to %v, "+
+		"and now gets other ones in their place, which it would leave out. "+
+		"The log has gone back, as after a power cut; or the program was changed without a drain, "+
+		"or is not deterministic; or a second job runs from a copy of the log",
+		bolt.ErrOutputExists, r.task.Alias.Operator, last)
+	remedy = "Nothing is lost: stop any second job. If the program was changed, run the earlier one with --drain. " +
+		remedy + ". If a step reads the machine's clock or random numbers, use Now and Rand of its context, " +
+		"or each crash may end like this"
+	return bolt.Permanent(failure.WithRemedy(differs, remedy))
 }
 
 // Recent remembers the checksums of the last few thousand tuples of each channel. It is for an output

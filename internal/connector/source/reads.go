@@ -171,8 +171,10 @@ func (r *reader) repeatTurn(p *partition, records int, end int64, mark uint64, e
 		r.begin(p)
 	}
 	differs := func(how string, args ...any) error {
-		return bolt.Permanent(causes.InputGone.Errorf("%s has changed: before the task was restored it had %d records that ended at offset %d, and now %s. "+
-			"Later tasks may have processed them: bring these records back, or "+reading.Restore, r.label(p), records, end, fmt.Sprintf(how, args...)))
+		gone := causes.InputGone.Errorf("%s has changed: before the task was restored it had %d records that ended at "+
+			"offset %d, and now %s. Later tasks may have processed them",
+			r.label(p), records, end, fmt.Sprintf(how, args...))
+		return bolt.Permanent(causes.WithRemedy(gone, "bring these records back, or "+reading.Restore))
 	}
 	if len(p.batches) == 0 {
 		return r.await(p, p.at.Offset)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/askback/askback/bolt"
+	causes "github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/connector/source/reading"
 )
@@ -42,9 +43,10 @@ func Reject(task reading.Task, steps reading.Steps, records, where string, raw [
 func (x reject) apply(task reading.Task, steps reading.Steps, records string) error {
 	cause := fmt.Errorf("%s: %w", x.where, x.cause)
 	if steps.Reject == nil && !task.Skips("", steps.Blame.Partition+" "+x.where, x.raw) {
+		remedy := "to go on without such " + records + ", declare DeadLetters[[]byte] or Drop on the source"
 		return bolt.Permanent(&bolt.TupleError{
 			Tuple: fmt.Sprintf("%.200q", x.raw),
-			Err:   fmt.Errorf("%w; to go on without such %s, declare DeadLetters[[]byte] or Drop on the source", cause, records),
+			Err:   causes.WithRemedy(cause, remedy),
 		})
 	}
 	task.GiveUp(x.raw, cause, steps.Reject != nil && steps.Reject(x.where, x.raw, cause))

@@ -127,6 +127,9 @@ func TestDamagedJournal(t *testing.T) {
 	if failure.CauseOf(err) != failure.InputGone || !strings.Contains(failure.RemedyOf(err), "--restore") {
 		t.Fatalf("it has read %q, and ended with %v", h.read, err)
 	}
+	if strings.Contains(failure.Text(err), "--restore") {
+		t.Errorf("the restore is advised twice: %v", err)
+	}
 	must.Do(t, h.run([]string{"seventh"}, askback.WithRestore()))
 	read := slices.DeleteFunc(h.read, func(text string) bool { return text == "sixth" }) // if the failing job took it
 	if !slices.Equal(read, []string{"second", "fourth", "fifth", "seventh"}) || !strings.Contains(h.told, "LOSES") {
