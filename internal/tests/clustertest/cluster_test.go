@@ -225,10 +225,21 @@ func (f *fixture) startNATS(n int) {
 func (f *fixture) awaitNATS(n int) {
 	f.t.Helper()
 	const get = `exec 3<>/dev/tcp/127.0.0.1/8080 && printf 'GET /readyz HTTP/1.0\r\nHost: 127.0.0.1:8080\r\n\r\n' >&3 && cat <&3`
-	f.await(fmt.Sprintf("NATS server %d is ready", n+1), func() bool {
-		out, _ := f.natsHosts[n].Run(f.t.Context(), "timeout", "10", "bash", "-c", get)
-		return bytes.HasPrefix(out, []byte("HTTP/1.0 200 "))
+	var answer []byte
+	var err error
+	ready := within(awaitLimit, func() bool {
+		answer, err = f.natsHosts[n].Run(f.t.Context(), "timeout", "10", "bash", "-c", get)
+		return bytes.HasPrefix(answer, []byte("HTTP/1.0 200 "))
 	})
+	if ready {
+		return
+	}
+	_, reason, _ := strings.Cut(string(answer), "\r\n\r\n")
+	if err != nil {
+		reason = err.Error()
+	}
+	suite.OutOfTime(f.t, "not within %v: NATS server %d is ready: %s\nthe end of its output:\n%s",
+		awaitLimit, n+1, strings.TrimSpace(reason), f.nats[n].Tail(8000))
 }
 
 func (f *fixture) startNimbus(n int) {
@@ -301,12 +312,14 @@ func (f *fixture) eventually(limit time.Duration, what string, holds func() bool
 	}
 }
 
+// awaitLimit is how long a test waits for its surroundings.
+const awaitLimit = 90 * time.Second
+
 // await is eventually for the surroundings of a test: a process starts, a leader is elected.
 func (f *fixture) await(what string, holds func() bool) {
 	f.t.Helper()
-	const limit = 90 * time.Second
-	if !within(limit, holds) {
-		suite.OutOfTime(f.t, "not within %v: %s", limit, what)
+	if !within(awaitLimit, holds) {
+		suite.OutOfTime(f.t, "not within %v: %s", awaitLimit, what)
 	}
 }
 
