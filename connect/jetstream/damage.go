@@ -3,9 +3,12 @@ package jetstream
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/askback/askback/internal/transport/jsapi"
 )
 
 // This file keeps a damaged disk of the server from hiding messages.
@@ -58,10 +61,20 @@ func (r *reader) warnOfLoss(ctx context.Context, info *jetstream.StreamInfo) {
 	}
 	loss, err := r.leader.Lost(ctx)
 	r.checked = true // a warning is not worth waiting for again
-	if err != nil || loss.Bytes == 0 {
+	if err != nil || loss.Bytes == 0 || r.removedAnyway(loss, info) {
 		return
 	}
 	cause := fmt.Errorf("the server of stream %s has dropped %d bytes that it could not read, "+
 		"as after a power cut or damage to its disk: see its output", r.stream, loss.Bytes)
 	r.warn("jetstream: the stream has lost messages", cause)
+}
+
+// removedAnyway reports whether the stream's limits or the source's purges explain a loss. A server that was killed
+// reports the files as lost that it has removed in its last minutes.
+func (r *reader) removedAnyway(loss jsapi.Loss, info *jetstream.StreamInfo) bool {
+	if len(loss.Msgs) == 0 {
+		return false
+	}
+	last := slices.Max(loss.Msgs)
+	return rolls(info) && last < info.State.FirstSeq || r.purges && last < r.next
 }

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats.go"
 	natsjs "github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/bolt/bolttest"
@@ -85,6 +87,20 @@ type warned struct {
 
 func (w warned) Warn(_ string, cause error) { w.warnings <- cause }
 
+// readWarned reads s.eu to its end, and counts the warnings.
+func readWarned(t *testing.T, nc *nats.Conn) (out *bolttest.Emitter, warnings int, err error) {
+	s := open(t, jetstream.Spout(nc, "s", jetstream.Data).Subjects("s.eu").Ends(), 0, 1)
+	task := warned{reading.TaskOf(t.Context()), make(chan error, 10)}
+	ctx, cancel := context.WithTimeout(reading.WithTask(t.Context(), task), time.Minute)
+	defer cancel()
+	out = bolttest.NewEmitter("data")
+	for ctx.Err() == nil && (err == nil || errors.Is(err, spout.ErrIdle)) {
+		time.Sleep(time.Millisecond)
+		err = s.Next(ctx, out)
+	}
+	return out, len(task.warnings), err
+}
+
 // A server cuts a file off where it cannot read on. What it has cut before the source began is warned of.
 func TestServerReportsLoss(t *testing.T) {
 	t.Parallel()
@@ -107,22 +123,40 @@ func TestServerReportsLoss(t *testing.T) {
 			}
 			url, _ := serve(t, dir, 0)
 			nc, _ := connect(t, url)
-			s := open(t, jetstream.Spout(nc, "s", jetstream.Data).Subjects("s.eu").Ends(), 0, 1)
-			task := warned{reading.TaskOf(t.Context()), make(chan error, 10)}
-			ctx, cancel := context.WithTimeout(reading.WithTask(t.Context(), task), time.Minute)
-			defer cancel()
-			out := bolttest.NewEmitter("data")
-			var err error
-			for ctx.Err() == nil && (err == nil || errors.Is(err, spout.ErrIdle)) {
-				time.Sleep(time.Millisecond)
-				err = s.Next(ctx, out)
-			}
-			loud := len(task.warnings) > 0 || errors.Is(err, jetstream.ErrChanged)
+			out, warnings, err := readWarned(t, nc)
+			loud := warnings > 0 || errors.Is(err, jetstream.ErrChanged)
 			whole := err == io.EOF && len(out.Encoded("")) == orders
 			if healthy := c.damage == nil; loud == healthy || whole != healthy {
-				t.Errorf("%d orders, %d warnings, and %v", len(out.Encoded("")), len(task.warnings), err)
+				t.Errorf("%d orders, %d warnings, and %v", len(out.Encoded("")), warnings, err)
 			}
 		})
+	}
+}
+
+// A server that was killed reports the files as lost that its limits have removed since it wrote its index.
+func TestLimitsBeforeKillAreNoLoss(t *testing.T) {
+	t.Parallel()
+	dir, killed := t.TempDir(), t.TempDir()
+	publish := func(js natsjs.JetStream) {
+		for range 20 {
+			must.Get(js.Publish(t.Context(), "s.eu", make([]byte, 10<<10)))
+		}
+	}
+	url, stop := serve(t, dir, 0)
+	_, js := connect(t, url)
+	must.Get(js.CreateStream(t.Context(), natsjs.StreamConfig{Name: "s", Subjects: []string{"s.>"}, MaxBytes: 64 << 10}))
+	publish(js)
+	stop() // the server writes its index
+
+	url, _ = serve(t, dir, 0)
+	_, js = connect(t, url)
+	publish(js)
+	must.Do(t, os.CopyFS(killed, os.DirFS(dir)))
+
+	url, _ = serve(t, killed, 0)
+	nc, _ := connect(t, url)
+	if _, warnings, err := readWarned(t, nc); err != io.EOF || warnings > 0 {
+		t.Errorf("%d warnings, and %v", warnings, err)
 	}
 }
 
