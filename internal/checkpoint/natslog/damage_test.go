@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -104,9 +106,7 @@ func TestOneDamagedReplica(t *testing.T) {
 			t.Cleanup(nc.Close)
 			l := must.Get(natslog.Open(t.Context(), nc, natslog.Options{Topology: "words", Replicas: 3, Timeout: time.Minute}))
 			pasts := []*past{writePast(t, l, "a"), writePast(t, l, "b"), writePast(t, l, "c")}
-			for range 20 { // a server catches up on a last block that it has cut, but not on an earlier one
-				must.Do(t, appendAnywhere(t, l, make([]byte, 512<<10)))
-			}
+			fill(t, l, 20) // a server catches up on a last block that it has cut, but not on an earlier one
 			servers.Spoil(nc, damaged, l.Stream(), c.damage, c.texts...)
 			for _, leader := range []int{damaged, 2} {
 				servers.Lead(nc, l.Stream(), leader)
@@ -126,6 +126,41 @@ func TestOneDamagedReplica(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// After a restart of all servers only the leader answers at first. If that is the damaged one, a restore is whole too.
+func TestDamagedLeaderAfterRestart(t *testing.T) {
+	t.Parallel()
+	const damaged = 1
+	servers := natstest.ServeThree(t)
+	soon := nats.ReconnectWait(10 * time.Millisecond)
+	forever := nats.MaxReconnects(-1)
+	nc := must.Get(nats.Connect(servers.URLs(damaged), nats.DontRandomize(), natstest.Patient, soon, forever))
+	t.Cleanup(nc.Close)
+	l := must.Get(natslog.Open(t.Context(), nc, natslog.Options{Topology: "words", Replicas: 3, Timeout: time.Minute}))
+	p := writePast(t, l, "a")
+	fill(t, l, 20)
+	servers.Lead(nc, l.Stream(), damaged) // so all have all entries
+	store := filepath.Dir(servers.Servers[damaged].StoreDir())
+	servers.Stop(0)
+	servers.Stop(2)
+	_, _ = l.Append(t.Context(), alias, checkpoint.End, nil) // only the leader has it, and so is elected again
+	servers.Stop(damaged)
+	natstest.Spoil(t, store, l.Stream(), "a:record-1", natstest.FlipLength)
+	servers.Start(damaged)
+	servers.Start(0)
+	servers.Leader(l.Stream())
+	_, h, err := checkpoint.Open(t.Context(), l, p.task, smallRecords)
+	must.Do(t, err)
+	p.check(t, h)
+}
+
+// fill appends entries of which 15 fill a block of the server.
+func fill(t *testing.T, l *natslog.Log, entries int) {
+	t.Helper()
+	for range entries {
+		must.Do(t, appendAnywhere(t, l, make([]byte, 512<<10)))
 	}
 }
 
@@ -172,6 +207,15 @@ func (s *lone) spoil(text string, damage natstest.Damage, killed bool) {
 	if killed {
 		natstest.ForgetIndex(s.t, s.dir, s.log.Stream())
 	}
+	s.start()
+}
+
+// kill restarts the server from its files as they are now, without what it writes when it stops.
+func (s *lone) kill() {
+	files := s.t.TempDir()
+	must.Do(s.t, os.CopyFS(files, os.DirFS(s.dir)))
+	s.stop()
+	s.dir = files
 	s.start()
 }
 
@@ -284,6 +328,38 @@ func TestTornTailIsNoDamage(t *testing.T) {
 		if !slices.EqualFunc(after.Determinants, h.Determinants, bytes.Equal) {
 			t.Errorf("restored %q, want %q", after.Determinants, h.Determinants)
 		}
+	})
+}
+
+// A server that was killed reports the blocks as lost that it has purged since it wrote its index. An idle task, whose
+// entries lie before them, is restored.
+func TestPurgeBeforeKillIsNoDamage(t *testing.T) {
+	natstest.Bubble(t, func(t *testing.T) {
+		s := startLone(t, natslog.Options{})
+		idle := writePast(t, s.log, "a")
+		fill(t, s.log, 20)
+		time.Sleep(5 * time.Minute) // the server writes its index
+		fill(t, s.log, 20)
+		last := must.Get(s.log.Last(t.Context(), alias))
+		must.Do(t, s.log.Purge(t.Context(), alias, last.Pos))
+		s.kill()
+		if must.Get(s.log.Audit(t.Context())) {
+			t.Error("a healthy log is shortened")
+		}
+		_, h, err := checkpoint.Open(t.Context(), s.log, idle.task, smallRecords)
+		must.Do(t, err)
+		idle.check(t, h)
+	})
+}
+
+// A cut block is refused also if others follow it, as they follow one that was purged.
+func TestEarlierBlockIsCut(t *testing.T) {
+	natstest.Bubble(t, func(t *testing.T) {
+		s := startLone(t, natslog.Options{})
+		p := writePast(t, s.log, "a")
+		fill(t, s.log, 20)
+		s.spoil("a:record-1", natstest.FlipLength, false)
+		s.refuses(p)
 	})
 }
 

@@ -3,6 +3,7 @@ package natslog
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"slices"
 	"time"
 
@@ -22,7 +23,8 @@ import (
 //   - An audit has noted a later entry, which was synced. No purge removes the newest entry of a task.
 //
 // None of them follows from a power cut, which takes only entries that were not synced. The server cuts those off at
-// its start, and does not know their numbers.
+// its start, and does not know their numbers. But a server that was killed also reports entries as lost that it has
+// purged: see maybePurged.
 
 // unreadableFor is how long a server may find no last entry of a task before that is damage. It answers the same
 // while it stops, or cannot open a file.
@@ -144,8 +146,55 @@ func (l *Log) gather(ctx context.Context) (evidence, error) {
 	if err != nil {
 		return evidence{}, l.readError(l.unheard(ctx, err))
 	}
-	found.lost, found.dropped = lastRun(loss), loss.Bytes
+	purged, err := l.maybePurged(ctx, loss)
+	if err != nil {
+		return evidence{}, err
+	}
+	if !purged {
+		found.lost, found.dropped = lastRun(loss), loss.Bytes
+	}
 	return found, nil
+}
+
+// recounts is how often maybePurged tries to count the entries of a log that changes meanwhile.
+const recounts = 20
+
+// maybePurged reports whether a purge explains the entries that the server reports as lost.
+//
+// The server writes the index of its files every two minutes. If it is killed, its next start reports each file that a
+// purge has removed since then. It goes on to count the entries of each subject anew. It does not when it cuts a file
+// while it runs, so after that the subjects have more entries than the stream.
+func (l *Log) maybePurged(ctx context.Context, loss jsapi.Loss) (bool, error) {
+	if len(loss.Msgs) == 0 {
+		return false, nil
+	}
+	for range recounts {
+		info, err := l.describe(ctx, l.subjects())
+		if err != nil {
+			return false, err
+		}
+		state := info.State
+		if slices.Max(loss.Msgs) >= state.LastSeq { // no purge takes the end of the log
+			return false, nil
+		}
+		var counted uint64
+		for _, n := range state.Subjects {
+			counted += n
+		}
+		if counted == state.Msgs {
+			return true, nil
+		}
+		// The server counts the subjects a moment after the stream, and tasks may append or purge in between.
+		later, err := l.describe(ctx, "")
+		if err != nil {
+			return false, err
+		}
+		appended := later.State.LastSeq - state.LastSeq
+		if counted > state.Msgs+appended || appended == 0 && later.State.Msgs == state.Msgs {
+			return false, nil
+		}
+	}
+	return false, l.readError(unanswered(errors.New("it changes too fast to count its entries")))
 }
 
 // lastRun returns where the last run of consecutive lost entries begins; 0 if there is none. The server may give

@@ -110,22 +110,31 @@ func (l *Log) Last(ctx context.Context, alias msgid.Alias) (checkpoint.Entry, er
 		e, err := l.last(ctx, alias)
 		return e.Entry, err
 	}
-	e, err := l.newest(ctx, alias)
+	e, err := l.confirmed(ctx, alias)
+	if err == nil && l.Replicas() > 1 {
+		e, err = l.awaitFollowers(ctx, alias, e)
+	}
+	return e.Entry, err
+}
+
+// confirmed returns the last entry of a task, unless there is evidence of a later one.
+func (l *Log) confirmed(ctx context.Context, task msgid.Alias) (entry, error) {
+	e, err := l.newest(ctx, task)
 	for err == nil {
-		verdict := l.checkNewest(ctx, alias, e)
+		verdict := l.checkNewest(ctx, task, e)
 		if verdict == nil {
-			return e.Entry, nil
+			return e, nil
 		}
 		if !errors.Is(verdict, checkpoint.ErrDamaged) {
-			return checkpoint.Entry{}, verdict
+			return entry{}, verdict
 		}
 		judged := e.Pos
-		e, err = l.newest(ctx, alias) // a task that runs may have appended what the evidence names
+		e, err = l.newest(ctx, task) // a task that runs may have appended what the evidence names
 		if err == nil && e.Pos == judged {
 			err = verdict
 		}
 	}
-	return checkpoint.Entry{}, err
+	return entry{}, err
 }
 
 // last returns the last entry of an alias that the servers find.

@@ -6,11 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/transport/jsapi"
+	"github.com/askback/askback/msgid"
 )
 
 // This file reads around a replica whose disk is damaged.
@@ -65,6 +68,33 @@ func (l *Log) fromReplicas(ctx context.Context, q jsapi.Query) (entry, error) {
 		return entryOf(slices.MaxFunc(found, bySeq)), nil
 	}
 	return entryOf(slices.MinFunc(found, bySeq)), nil
+}
+
+// followersAnswer is how long after an election a follower that has just started answers its first direct get. It looks
+// every two seconds whether it is up to date.
+const followersAnswer = 3 * time.Second
+
+// awaitFollowers waits until the followers of a new leader answer, and returns the last entry of a task. Before that,
+// as after a restart of all servers, only the leader would be asked whether e is the last. There is no wait if that
+// leader has taken e itself, or all entries of the log.
+func (l *Log) awaitFollowers(ctx context.Context, task msgid.Alias, e entry) (entry, error) {
+	info, err := l.describe(ctx, "")
+	if err != nil {
+		return entry{}, err
+	}
+	if info.Cluster == nil || info.Cluster.LeaderSince == nil { // an older server does not tell
+		return e, nil
+	}
+	elected := *info.Cluster.LeaderSince
+	wait := min(followersAnswer, followersAnswer-info.TimeStamp.Sub(elected))
+	tookAll := info.State.LastSeq == 0 || info.State.FirstSeq == 1 && info.State.FirstTime.After(elected)
+	if wait <= 0 || tookAll || e.at.After(elected) {
+		return e, nil
+	}
+	if err := retry.Sleep(ctx, wait); err != nil {
+		return entry{}, l.readError(unanswered(err))
+	}
+	return l.newest(ctx, task)
 }
 
 // overlooked reports whether the leader of several replicas has refused an append because it does not find the

@@ -40,7 +40,7 @@ func (l *Log) Synced(ctx context.Context, alias msgid.Alias, at checkpoint.Pos) 
 // Settled implements checkpoint.Log. Under Process it looks for entries only if the oldest is three sync intervals old: a
 // part of the log that serves no restore then is worth some dozen requests.
 func (l *Log) Settled(ctx context.Context, alias msgid.Alias) (checkpoint.Pos, error) {
-	last, err := l.Last(ctx, alias)
+	last, err := l.confirmed(ctx, alias) // Last may wait for followers, and here an earlier entry will do
 	if err != nil || last.Pos == 0 || l.sync.always {
 		return last.Pos, err
 	}
