@@ -30,15 +30,18 @@ type MissingError struct {
 
 // Error names the stream, the messages and the remedy.
 func (e *MissingError) Error() string {
-	return fmt.Sprintf("jetstream: stream %s no longer holds all of messages %d to %d, which must be read: they have expired, or were purged, deleted or damaged; "+
-		"to do without them "+reading.Restore+", or give the source AllowGaps if they were never read; "+
-		"to keep messages longer raise its limits (max_age, max_bytes, max_msgs)", e.Stream, e.From, e.To)
+	return fmt.Sprintf("jetstream: stream %s no longer holds all of messages %d to %d, which must be read: "+
+		"they have expired, or were purged, deleted or damaged\n%s", e.Stream, e.From, e.To, withoutMissing)
 }
+
+const withoutMissing = "to do without them " + reading.Restore + ", " +
+	"or give the source AllowGaps if they were never read; " +
+	"to keep messages longer raise its limits (max_age, max_bytes, max_msgs)"
 
 // Unwrap returns the cause, by which the runtime chooses its advice.
 func (e *MissingError) Unwrap() error { return errMissing }
 
-var errMissing = failure.New(failure.InputGone, "jetstream: messages are missing")
+var errMissing = failure.WithRemedy(failure.New(failure.InputGone, "jetstream: messages are missing"), withoutMissing)
 
 // A RejectedError names the message that the stream does not take.
 type RejectedError struct {

@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/connector/source/reading"
@@ -107,8 +108,8 @@ func (r *reader) run(ctx context.Context) {
 		before := r.next
 		err := r.read(ctx)
 		if errors.Is(err, jetstream.ErrStreamNotFound) {
-			err = doubt{fmt.Errorf("%w: stream %s is gone: %w; bring it back, or make it and "+reading.Restore,
-				ErrChanged, r.stream, err), awayAfter}
+			gone := fmt.Errorf("%w: stream %s is gone: %w", ErrChanged, r.stream, err)
+			err = doubt{failure.WithRemedy(gone, "bring it back, or make it and "+reading.Restore), awayAfter}
 		}
 		var d doubt
 		if !errors.As(err, &d) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/connector/source/reading"
 )
 
@@ -140,17 +141,19 @@ func (s *span) recognize(ctx context.Context, leader *streamLeader, info *jetstr
 	if next > s.start {
 		known = max(known, next-1)
 	}
-	const remedy = reading.Restore
+	changed := func(format string, args ...any) error {
+		return failure.WithRemedy(fmt.Errorf("%w: %s", ErrChanged, fmt.Sprintf(format, args...)), reading.Restore)
+	}
 	state, created := info.State, nanosOf(info.Created)
 	switch {
 	case created != s.created && kept.seq == 0 && !s.resembles(info, known), created != s.created && kept.seq != 0 && kept != s.witness:
-		return fmt.Errorf("%w: stream %s was made on %v, and the one that was read before on %v; %s",
-			ErrChanged, leader.Name, info.Created, time.Unix(0, s.created).UTC(), remedy)
+		return changed("stream %s was made on %v, and the one that was read before on %v",
+			leader.Name, info.Created, time.Unix(0, s.created).UTC())
 	case kept.seq != 0 && kept != s.witness:
-		return fmt.Errorf("%w: message %d of stream %s is another than before: its store went back; %s", ErrChanged, kept.seq, leader.Name, remedy)
+		return changed("message %d of stream %s is another than before: its store went back", kept.seq, leader.Name)
 	case state.LastSeq < known:
-		err := fmt.Errorf("%w: stream %s ends with message %d, and had %d before: its store went back; %s",
-			ErrChanged, leader.Name, state.LastSeq, known, remedy)
+		err := changed("stream %s ends with message %d, and had %d before: its store went back",
+			leader.Name, state.LastSeq, known)
 		if replicated(info) {
 			return doubt{err, staleFor}
 		}

@@ -62,9 +62,9 @@ func (r *run) withRestore(err error) error {
 	switch {
 	case cause == failure.ReplayDiffers && exact != "": // the sink knows whether a restore helps it
 		return err
-	case cause == failure.InputGone && exact != "" && timesIn(life.Spent, Restore) == 0: // the source names the restore
+	case cause == failure.InputGone && exact != "" && !leftInPlace(life): // the source names the restore
 		restore = fmt.Sprintf("%s; --restore-dry-run prints what %v loses and repeats", exact, life.Point)
-	case cause == failure.InputGone && exact != "": // the flag may have to be repeated
+	case cause == failure.InputGone && exact != "": // the flag needs a number
 		restore = exact + "; " + restore
 	case cause == failure.ProgramDiffers && exact != "":
 		restore = exact + "; if that program is gone, " + restore

@@ -53,9 +53,13 @@ func (r *run) restore(ctx context.Context) error {
 
 // restoreFlag returns what the user must add for a restore.
 func (r *run) restoreFlag(life natslog.Life) string {
-	leftInPlace := slices.Contains(life.Spent, Restore) && !slices.Contains(life.Lapsed, Restore)
-	if leftInPlace {
+	if leftInPlace(life) {
 		return renewed(Restore, life.Spent) + " (in Go, one more askback.WithRestore)"
 	}
 	return Restore + " (askback.WithRestore)"
+}
+
+// leftInPlace reports whether a plain restore is spent, and has been on the command line ever since.
+func leftInPlace(life natslog.Life) bool {
+	return slices.Contains(life.Spent, Restore) && !slices.Contains(life.Lapsed, Restore)
 }
