@@ -258,7 +258,10 @@ func (w *World) beginProbation(h *handover, from *saved) {
 		w.violate("I8", "the savepoint has the step %+v, and dormant should be %v", extra, from.asleep)
 	}
 	k.asleep = (from.extra || from.asleep) && !k.extra
-	if from.extra && !k.extra {
+	wasDown := slices.ContainsFunc(r.Manifest.Flights, func(f savepoint.Flight) bool {
+		return f.To == "extra" && (f.Unsure || len(f.Away) > 0)
+	})
+	if from.extra && !k.extra && wasDown { // else its tuples in flight need no word
 		start.Choices.Drop = []string{"extra" + savepoint.FlightSuffix}
 	}
 	if k.asleep && w.step%3 == 0 {
