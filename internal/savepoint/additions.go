@@ -33,6 +33,30 @@ func (c Choices) withoutAdditions(was *Manifest, now []Declared) Choices {
 	return c
 }
 
+// newSteps returns Manifest.NewSteps for the program. A move that keeps all steps, such as a rescale, keeps the list.
+func (c *comparison) newSteps() (added []string) {
+	ran := func(s Step) bool { return !s.IsDormant() }
+	if !slices.ContainsFunc(c.was.Steps, ran) { // the job begins empty
+		return nil
+	}
+	renamed := false
+	for _, s := range c.now {
+		old := c.was.Step(s.Name)
+		switch {
+		case old != nil && ran(*old):
+		case c.Was(s.Name) != s.Name && c.Was(s.Name) != "":
+			renamed = true
+		default:
+			added = append(added, s.Name)
+		}
+	}
+	removed := slices.ContainsFunc(c.was.Steps, func(s Step) bool { return ran(s) && c.named(s.Name) == nil })
+	if added == nil && !renamed && !removed {
+		return c.was.NewSteps
+	}
+	return added
+}
+
 // noteAddition notes a field or a state that is new in a step, by the text of Drop that names it.
 func (c *comparison) noteAddition(text string) { c.additions = append(c.additions, text) }
 

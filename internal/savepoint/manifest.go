@@ -31,6 +31,8 @@ type Manifest struct {
 	Unordered []string `json:"unordered,omitzero"`
 	// FormerNames has the earlier names of each step that was renamed, the newest first.
 	FormerNames map[string][]string `json:"former_names,omitempty"`
+	// NewSteps has the steps that the last change of the job's steps has added. A rollback removes them again.
+	NewSteps []string `json:"new_steps,omitempty"`
 	// Additions has the fields and states that upgrades have added to each step, as Choices.Drop names
 	// them after "step.".
 	Additions map[string][]string `json:"additions,omitempty"`
@@ -131,6 +133,9 @@ func (m *Manifest) Add(other *Manifest) {
 	m.addAdditions(other.Additions)
 	if other.FormerNames != nil { // one task has them all
 		m.FormerNames = other.FormerNames
+	}
+	if other.NewSteps != nil { // the same
+		m.NewSteps = other.NewSteps
 	}
 	for _, s := range other.Steps {
 		i, known := m.find(s.Name)

@@ -14,7 +14,7 @@ func (c Choices) Recalling(was *Manifest, now []Declared) Choices {
 
 // Remains are what one task keeps of a savepoint beside the state of its steps.
 type Remains struct {
-	// Manifest has dormant steps, FormerNames and Additions.
+	// Manifest has dormant steps, FormerNames, NewSteps and Additions.
 	Manifest Manifest
 	// Names has the name of each of those steps, by the name that its entries have in the savepoint.
 	Names map[string]string
@@ -39,7 +39,7 @@ func RemainsOf(was *Manifest, now []Declared, choices Choices, keeper bool) *Rem
 	if !keeper {
 		return r
 	}
-	r.Manifest.FormerNames = c.formerNames()
+	r.Manifest.FormerNames, r.Manifest.NewSteps = c.formerNames(), c.newSteps()
 	for _, name := range c.dormant {
 		r.remember(name, was.Additions[name])
 		r.keep(c, name, name)
@@ -47,8 +47,11 @@ func RemainsOf(was *Manifest, now []Declared, choices Choices, keeper bool) *Rem
 	return r
 }
 
-// HasHistory reports whether there are former names or additions to remember.
-func (r *Remains) HasHistory() bool { return len(r.Manifest.FormerNames)+len(r.Manifest.Additions) > 0 }
+// HasHistory reports whether there are former names, new steps or additions to remember.
+func (r *Remains) HasHistory() bool {
+	m := &r.Manifest
+	return len(m.FormerNames)+len(m.NewSteps)+len(m.Additions) > 0
+}
 
 func (r *Remains) remember(step string, additions []string) {
 	if len(additions) > 0 {

@@ -261,7 +261,8 @@ func (w *World) beginProbation(h *handover, from *saved) {
 	wasDown := slices.ContainsFunc(r.Manifest.Flights, func(f savepoint.Flight) bool {
 		return f.To == "extra" && (f.Unsure || len(f.Away) > 0)
 	})
-	if from.extra && !k.extra && wasDown { // else its tuples in flight need no word
+	rollback := slices.Contains(r.Manifest.NewSteps, "extra") && !wasDown // its tuples in flight need no word
+	if from.extra && !k.extra && !rollback {
 		start.Choices.Drop = []string{"extra" + savepoint.FlightSuffix}
 	}
 	if k.asleep && w.step%3 == 0 {

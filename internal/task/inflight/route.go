@@ -101,9 +101,9 @@ func (r *routing) take(f savepoint.Flight, l *Link) {
 	case slices.Contains(r.choices.Drop, drop):
 		r.note(f.To, savepoint.Dropped, "%s", count)
 		f.Tuples = 0 // its watermarks still count
-	case l == nil && r.branchEnds(&f):
-		r.note(f.To, savepoint.Warning, "%s: the program has no such step, "+
-			"so they pass it by like all later input", count)
+	case l == nil && r.rollsBack(&f):
+		r.note(f.To, savepoint.Warning, "%s: the last upgrade has added the step, "+
+			"so they pass it by like all input after this rollback", count)
 	case why != "" && r.unsure(&f):
 		r.note(f.To, savepoint.Refused, "%s: its output was down and may have some, so they must go straight to the sink: %s; or risk them twice with --write-again %s", count, why, r.now(f.To))
 	case why != "":
@@ -128,16 +128,16 @@ func (r *routing) take(f savepoint.Flight, l *Link) {
 	r.routes[i].Flights, r.routes[i].tuples = append(r.routes[i].Flights, f), r.routes[i].tuples+f.Tuples
 }
 
-// branchEnds reports whether the next plan is without the whole branch of a flight, has nothing in its place,
-// and still has the sender. The result is then as if the branch had been removed before these tuples came.
-// An outage is no reason to give tuples up, so that does not hold for a sink that was down.
-func (r *routing) branchEnds(f *savepoint.Flight) bool {
-	from := r.now(f.From)
+// rollsBack reports whether the last upgrade has added the whole branch of a flight, and the next plan has
+// nothing in its place. The result is then as if the rollback had come before these tuples. That needs
+// their sender to stay. A sink whose output was down may have some of them, so the user is asked.
+func (r *routing) rollsBack(f *savepoint.Flight) bool {
 	stays := func(step string) bool { return r.tasks[r.now(step)] > 0 }
-	if !stays(f.From) || f.Unsure || len(f.Away) > 0 || slices.ContainsFunc(f.Branch, stays) {
+	isNew := len(lacking(f.Branch, r.was.NewSteps)) == 0
+	if !isNew || slices.ContainsFunc(f.Branch, stays) || !stays(f.From) || f.Unsure || len(f.Away) > 0 {
 		return false
 	}
-	return !slices.ContainsFunc(r.after(from), r.added)
+	return !slices.ContainsFunc(r.after(r.now(f.From)), r.added)
 }
 
 // bypassed names, for the user, the new steps before a link: the filters that judge the tuples of a

@@ -371,8 +371,14 @@ func TestRollbackOfAFailedBranch(t *testing.T) {
 	j.mustFail(program(true, 1, 2, -3), "negative")
 	before := j.lines
 	j.must(program(false, 1, 2, -3, 4))
-	j.reports("new warning 1 tuple in flight from in: the program has no such step")
+	j.reports("new warning 1 tuple in flight from in: the last upgrade has added the step")
 	j.lines = append(j.lines, before...)
 	slices.Sort(j.lines)
 	j.want("-3", "4")
+
+	// The removal of a branch that the job has always had is no rollback.
+	j = newJob(t)
+	j.must(program(true, 1))
+	j.mustFail(program(true, 1, -2), "negative")
+	j.mustFail(program(false, 1, -2), "--drop-state new.in-flight")
 }
