@@ -28,6 +28,7 @@ import (
 	"github.com/askback/askback/connect/journal"
 	"github.com/askback/askback/connect/kafka"
 	"github.com/askback/askback/format"
+	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/jobdir"
 	"github.com/askback/askback/internal/savepoint/natsstore"
 	"github.com/askback/askback/internal/testkit/kafkatest"
@@ -422,9 +423,7 @@ func TestRestorePassesInputThatIsGone(t *testing.T) {
 			}
 			in.lose()
 			if name == "purged" {
-				top := program()
-				j.until = func() bool { return false }
-				j.namesRestore(j.run(top), "")
+				j.mustFail(program(), reading.Restore)
 			}
 			j.must(program(), askback.WithRestoreDryRun(), log.option())
 			log.has(t, "LOSES", in.told, "writes its results again")
