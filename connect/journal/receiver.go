@@ -145,7 +145,7 @@ func (r *receiver) open(ctx context.Context) error {
 
 // onStore is called when the journal has a message, and before its sender is answered.
 func (r *receiver) onStore(seq uint64) {
-	if r.conn == nil && r.run != nil && r.run.Acknowledged != nil {
+	if r.run != nil && r.run.Acknowledged != nil && r.conn == nil {
 		r.run.Acknowledged(r.opt.Stream, seq)
 	}
 	r.stored.raise(seq)

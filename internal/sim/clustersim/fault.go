@@ -121,6 +121,7 @@ func (w *World) fault(kind Faults) {
 		w.nimbusCrashes(n, d/2)
 	case NimbusPause:
 		n.pause(d)
+		w.stalled = max(w.stalled, w.now+d)
 	case NimbusCut:
 		w.cut(n.node, d)
 	case SupervisorCrash:
@@ -137,6 +138,7 @@ func (w *World) fault(kind Faults) {
 		h.trouble(d)
 		w.cut(h.node, d)
 	case SlowBucket:
+		w.stalled = max(w.stalled, w.now+d)
 		w.log("bucket", "is slow for %v", d)
 		w.bucket.slow = w.now + d
 	case NoBucket:

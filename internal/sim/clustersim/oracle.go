@@ -242,6 +242,12 @@ func (o *oracle) rightlyLost(r *cluster.Record, alias msgid.Alias, host string, 
 	h := w.host(host)
 	// Without its supervisor's signs of life, one long gap of a starved worker looks like its death.
 	unhurt := w.now > max(h.troubled, min(h.node.starved.until, h.unsupervised))+2*detection
+	// Nimbus learns how late a host is only while it listens. The last gap can outlast the starvation.
+	starved := h.node.starved
+	unwatched := max(w.stalled, w.frozen.until) > starved.began && w.now < starved.until+mostLate
+	if unwatched && starved.until > 0 {
+		return
+	}
 	lives := slices.ContainsFunc(h.workers, func(wk *worker) bool {
 		return wk.slot.Instance == r.Instance && wk.slot.Number == slot && w.now > wk.since+2*detection
 	})

@@ -22,7 +22,8 @@ type World struct {
 	links    map[[2]*node]time.Duration
 
 	bucket   *bucket
-	frozen   freeze // the last one
+	frozen   freeze        // the last one
+	stalled  time.Duration // when a nimbus was last stopped, or had to wait for the bucket
 	logs     map[cluster.Instance]*taskLog
 	stores   map[core.Store]*store
 	nimbuses []*nimbus
@@ -253,6 +254,9 @@ func ask[A any](p *proc, deadline time.Duration, leader bool, do func() (A, erro
 			a, err := do()
 			if w.faulty && w.has(LostAnswer) && w.chance(25) {
 				w.result.LostAnswers++
+				if slices.ContainsFunc(w.nimbuses, func(n *nimbus) bool { return n.node == p.node }) {
+					w.stalled = max(w.stalled, w.now)
+				}
 				return
 			}
 			w.send(nil, p.node, p.entryOf(life, func() { finish(a, err) }))
