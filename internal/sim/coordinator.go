@@ -187,6 +187,9 @@ func (w *World) view() *lifecycle.View {
 
 // perform carries out an action whose state is stored.
 func (w *World) perform(do lifecycle.Action) {
+	if w.result.over() { // a start that violates has not prepared its handover
+		return
+	}
 	switch h := w.deploy.handover; do {
 	case lifecycle.Stop, lifecycle.Switch:
 		w.drained(do == lifecycle.Stop)
