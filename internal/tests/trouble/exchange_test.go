@@ -2,6 +2,7 @@ package trouble
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -44,7 +45,7 @@ func (p pair) over(j *job, rounds int) *stream.Topology {
 func (j *job) addsUp(p pair, rounds int, more ...askback.Option) {
 	j.Helper()
 	j.must(p.over(j, rounds), more...)
-	ones, tens := eight(fmt.Sprint("s%d ", rounds)), eight(fmt.Sprint("s%d ", 10*rounds))
+	ones, tens := eight("s%d "+strconv.Itoa(rounds)), eight("s%d "+strconv.Itoa(10*rounds))
 	j.want(append(ones, tens...)...)
 }
 
