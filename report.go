@@ -125,6 +125,8 @@ const (
 	ProblemMemory  ProblemKind = "memory"  // its state nears the memory of the process
 	ProblemRoom    ProblemKind = "room"    // its state nears the room of the task log
 	ProblemRefused ProblemKind = "refused" // its webhook refuses all deliveries
+	// ProblemBadRows keeps the result of a table at its last good round, until the rows are corrected.
+	ProblemBadRows ProblemKind = "bad_rows"
 )
 
 // A Problem keeps a task from its work, for a while or for good.

@@ -175,5 +175,16 @@ func (e *Editor[K, T]) Delete(key K) {
 	e.to.Delete(operator.RefTo(&e.key))
 }
 
+// Fail marks the row of a key as bad, as when a column does not fit its field. Call it after Put or
+// Patch, for each such field. With the field "" it stands for the whole row, and needs no Put.
+//
+// While a table has a bad row, the results that follow from it stay at their last good round, and
+// the job shows why as a problem. The row is good again after a Put, a Patch that does not keep the
+// field, a Delete or a Clear.
+func (e *Editor[K, T]) Fail(key K, field string, why error) {
+	e.key = key
+	e.to.Fail(operator.RefTo(&e.key), field, why)
+}
+
 // Clear deletes all rows.
 func (e *Editor[K, T]) Clear() { e.to.Clear() }

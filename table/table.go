@@ -59,31 +59,41 @@ func (t Table[T]) Standby() Table[T] {
 // Map returns the table of f's results, one for each row. F must be deterministic, and is called by
 // several goroutines at once. It must not change what its argument refers to. It may be given a row
 // that was there only within a transaction.
+//
+// If f panics, the row is a bad one: results stay at their last good round until it is corrected.
 func Map[T, U any](in Table[T], name string, f func(T) U) Table[U] {
-	return Table[U]{handle: in.stateless(name, typesOf[U](), f != nil, func(next func(operator.Ref)) operator.Push {
+	return Table[U]{handle: in.stateless(name, typesOf[U](), f != nil, func(g *relation.Guard) operator.Push {
 		out := new(change[U])
-		return operator.InPlace(func(c *change[T]) {
+		compute := func(v operator.Ref) {
+			c := operator.As[change[T]](v)
 			out.Head, out.Row = c.Head, f(c.Row)
-			next(operator.RefTo(out))
-		})
+		}
+		return operator.Push{At: func(v operator.Ref) {
+			if g.Call(v, compute) {
+				g.Next(operator.RefTo(out))
+			}
+		}}
 	})}
 }
 
 // Filter returns the table of the rows for which keep reports true. Its duties are those of Map's function.
 func Filter[T any](in Table[T], name string, keep func(T) bool) Table[T] {
-	return Table[T]{handle: in.stateless(name, in.types, keep != nil, func(next func(operator.Ref)) operator.Push {
-		return operator.InPlace(func(c *change[T]) {
-			if keep(c.Row) {
-				next(operator.RefTo(c))
+	return Table[T]{handle: in.stateless(name, in.types, keep != nil, func(g *relation.Guard) operator.Push {
+		var keeps bool
+		decide := func(v operator.Ref) { keeps = keep(operator.As[change[T]](v).Row) }
+		return operator.Push{At: func(v operator.Ref) {
+			if g.Call(v, decide) && keeps {
+				g.Next(v)
 			}
-		})
+		}}
 	})}
 }
 
-func (h handle) stateless(name string, types relation.Types, has bool, port func(next func(operator.Ref)) operator.Push) handle {
+// stateless adds a step that is fused with the table's. It calls the user's function through the guard.
+func (h handle) stateless(name string, types relation.Types, has bool, port func(*relation.Guard) operator.Push) handle {
 	s := step{Name: name, Inputs: h.input(), Output: types.Change}
 	s.Make = func(x operator.Host) *operator.Part {
-		return &operator.Part{Ports: []operator.Push{port(x.Output(0).At)}}
+		return &operator.Part{Ports: []operator.Push{port(relation.NewGuard(x, h.types, types))}}
 	}
 	s.needs(has)
 	return handle{s.add(), h.keeper, types}

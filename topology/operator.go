@@ -54,7 +54,7 @@ type Operator struct {
 // TimedUnder reports whether the logs of the operator's tasks have a place for timers, under the rules r (see bolt.Task.Rules). It is for
 // the runtime. That of a typed sink which goes by message ids always has, since its tick follows from its settings.
 func (o *Operator) TimedUnder(r int) bool {
-	return o.Tick > 0 || o.CloseIdle || o.typed != nil && o.typed.Identifies && !rules.Rules(r).RecordsTurnsByTick()
+	return o.Tick > 0 || o.CloseIdle || o.greets() || o.typed != nil && o.typed.Identifies && !rules.Rules(r).RecordsTurnsByTick()
 }
 
 // Stream returns the operator's stream of that name ("" is the default stream), or nil if it has none.
@@ -106,4 +106,9 @@ const (
 // String returns "optimistic", "pessimistic per frame" or "pessimistic per tuple".
 func (p Pessimism) String() string {
 	return inWords("pessimism", int(p), "optimistic", "pessimistic per frame", "pessimistic per tuple")
+}
+
+// greets reports whether a restored task has a run of its own before its next input.
+func (o *Operator) greets() bool {
+	return o.typed != nil && len(o.typed.Steps) > 0 && o.typed.Steps[0].Kind == meaning.TableEnrich
 }

@@ -151,8 +151,12 @@ func (e *Executor) Problem() *health.Problem {
 	refuses, refusesSince := e.requests.Problem(now)
 	var awaySince time.Time
 	var away error
+	var bad int
+	var badSince time.Time
+	var firstBad error
 	if e.current != nil {
 		awaySince, away = e.current.core.CallAway()
+		bad, badSince, firstBad = e.current.core.StaleSince()
 	}
 	switch s := &e.streak; {
 	case e.info.State == status.Failed:
@@ -174,6 +178,8 @@ func (e *Executor) Problem() *health.Problem {
 			peer := e.stall.peer // a copy: the stall changes
 			p.WaitsFor = &peer
 		}
+	case bad > 0:
+		p.Kind, p.Since, p.Text = health.BadRows, badSince, staleResult(bad, firstBad)
 	case refuses != "":
 		p.Kind, p.Since, p.Text = health.Refused, refusesSince, refuses
 	case e.warning.kind != "":
@@ -225,4 +231,11 @@ func (s *stall) problem() string {
 		return fmt.Sprintf("waits for tuples on %s, which come next in its recorded order: %v has not sent them again", s.channel, s.peer)
 	}
 	return "has input and does not consume it"
+}
+
+func staleResult(bad int, first error) string {
+	if bad == 1 {
+		return fmt.Sprintf("keeps its result at the last good round until a bad row is corrected: %v", first)
+	}
+	return fmt.Sprintf("keeps its result at the last good round until %d errors in rows are corrected; one is: %v", bad, first)
 }

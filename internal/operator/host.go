@@ -57,6 +57,12 @@ type Part struct {
 	Mark    func(port, channel int, at int64)
 	Busy    func() bool
 	Loading func() bool
+	// Greet is a run of its own, which comes before any new input for as long as Ungreeted reports true.
+	Greet     func()
+	Ungreeted func() bool
+
+	// Alert lets a restored step call Host.BadRows. It is called whenever the task's status is read.
+	Alert func()
 
 	Missed   func() uint64 // how many values found no row of a table
 	Late     func() uint64 // how many values came too late

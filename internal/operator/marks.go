@@ -32,6 +32,34 @@ func (x *Instance) Busy() bool { return x.steps[0].Busy != nil && x.steps[0].Bus
 // Loading reports whether the values of the first port had better wait for those of the others.
 func (x *Instance) Loading() bool { return x.steps[0].Loading != nil && x.steps[0].Loading() }
 
+// Ungreeted reports whether Greet is due.
+func (x *Instance) Ungreeted() bool { return x.steps[0].Ungreeted != nil && x.steps[0].Ungreeted() }
+
+// Greet calls that of the first step, which emits nothing.
+func (x *Instance) Greet(ctx context.Context, out bolt.Emitter) {
+	x.begin(ctx, out)
+	x.steps[0].Greet()
+}
+
+// Alert calls that of the first step.
+func (x *Instance) Alert() {
+	if len(x.steps) > 0 && x.steps[0].Alert != nil {
+		x.steps[0].Alert()
+	}
+}
+
+// BadRows is that of contract.Task.
+func (h Host) BadRows(n int, first error) { contract.TaskOf(h.x.task).BadRows(n, first) }
+
+// OutputType returns that of the values of an output.
+func (h Host) OutputType(i int) *Type { return h.step.Outputs[i].Type }
+
+// StepName returns the name of the step.
+func (h Host) StepName() string { return h.step.Name }
+
+// Summary returns a value in words, for an error.
+func (t *Type) Summary(v Ref) string { return t.summary(v) }
+
 // OfFirstPort reports whether a channel leads to that.
 func (x *Instance) OfFirstPort(ch msgid.Channel) bool { return x.port(ch) == 0 }
 

@@ -110,9 +110,9 @@ type Figures struct {
 // Healthy reports whether the task has not failed and has no problem other than a warning.
 func (t *Task) Healthy() bool { return t.State != Failed && !t.Problem.Hinders() }
 
-// LooksHealthy is Healthy as users are told it: a task that refuses all its input is not.
+// LooksHealthy is Healthy as users are told it: a task that refuses all its input is not, nor one with bad rows.
 func (t *Task) LooksHealthy() bool {
-	return t.Healthy() && (t.Problem == nil || t.Problem.Kind != health.Refused)
+	return t.Healthy() && (t.Problem == nil || t.Problem.Kind != health.Refused && t.Problem.Kind != health.BadRows)
 }
 
 // AddCounts adds what earlier incarnations have counted: all that task.Core.Count sets.

@@ -257,6 +257,8 @@ func (c *Core) Work() (busy bool) {
 		return c.source.poll() || busy
 	case c.work.Kind == recovery.RunTimer && c.work.Value == 0:
 		c.clock.decideIdle()
+	case c.work.Kind == recovery.RunTimer && c.work.Value == greeting:
+		c.timer.greet()
 	case c.work.Kind == recovery.RunTimer:
 		c.timer.runTimer()
 	case c.work.Kind == recovery.Finish:
@@ -281,6 +283,9 @@ func (c *Core) nextWork() {
 	c.paysDebt = c.phase.parked && c.owes()
 	if c.sink.occupying && (c.err != nil || c.sink.occupy()) {
 		return
+	}
+	if c.op.typed != nil && c.op.typed.Ungreeted() {
+		c.handle(recovery.Event{Kind: recovery.TimerDue, Value: greeting})
 	}
 	if c.timer.tickEvery > 0 && c.now >= c.timer.dueAt && (c.phase.quiesce() == 0 || c.machine.Status().ReplayDebt) { // a debt may be one of ticks
 		c.handle(recovery.Event{Kind: recovery.TimerDue, Value: uint64(c.cfg.Now().UnixNano())})

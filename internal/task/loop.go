@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/askback/askback/channel"
@@ -26,6 +27,7 @@ type loop struct {
 	incarnation msgid.Incarnation
 	now         recovery.Tick
 	phase       phase
+	badRows     atomic.Pointer[badRows] // nil: there are none
 
 	machine recovery.Machine
 	events  []recovery.Event       // that the machine is still to handle

@@ -183,6 +183,9 @@ func (c *Core) Lost() Lost {
 		if c.op.joiner != nil {
 			c.late.Unmatched = c.op.joiner.Unmatched()
 		}
+		if c.op.typed != nil {
+			c.op.typed.Alert()
+		}
 	}
 	l := c.lost
 	l.Late, l.DroppedLate = l.Late+c.late.Late, l.DroppedLate+c.late.DroppedLate

@@ -21,6 +21,15 @@ func (d *timer) runTimer() {
 	}
 }
 
+// greeting is the time of the run in which an operator learns of a deploy. It comes after the
+// recorded runs, and before any new input. It is recorded like a tick, so a replay has it at the same place.
+const greeting = 1
+
+func (d *timer) greet() {
+	d.op.typed.Greet(d.ctx, d.outputs.main)
+	d.consumed()
+}
+
 // untilTick returns how long it is until the next tick. An aligned one is due at once if its time passed since the tick that a restored task repeats.
 func (d *timer) untilTick() recovery.Tick {
 	op := d.cfg.Task.Operator

@@ -22,6 +22,8 @@ type Task interface {
 	Watermarks() eventtime.Watermarks
 	// Deploy returns a number that changes when the program may have. It is a determinant.
 	Deploy() uint64
+	// BadRows shows that n rows keep a result from changing, and why one does. 0 ends that. Any goroutine may call it.
+	BadRows(n int, first error)
 	// Steer is called in Prepare, for the edge from one of the task's streams to an operator.
 	Steer(stream, to string, by *lane.Steering)
 }
@@ -41,6 +43,7 @@ func (NoTask) Restored() bool                       { return false }
 func (NoTask) Muted() bool                          { return false }
 func (NoTask) Adopted(string) bool                  { return false }
 func (NoTask) Deploy() uint64                       { return 0 }
+func (NoTask) BadRows(int, error)                   {}
 func (NoTask) LargeState() int                      { return 0 }
 func (NoTask) EventTime() eventtime.Moment          { return eventtime.None }
 func (NoTask) Steer(string, string, *lane.Steering) {}

@@ -32,6 +32,7 @@ type base struct {
 	rows *operator.Map
 	kept *state.Map[string, int64]
 	read operator.Ref
+	bad  *state.Map[string, []badField] // by key; nil under rules without faults
 }
 
 // The keys of what steps keep beside their rows.
@@ -54,6 +55,9 @@ func (s *base) prepare(ctx bolt.Context) error {
 	if err := errors.Join(err1, err2); err != nil {
 		return err
 	}
+	if err := s.openBad(ctx); err != nil {
+		return err
+	}
 	begun := func() int64 { return number(s.kept, keyBegun, 0) }
 	s.x.Exports(s.rows.ByKey("rows"), operator.Number(keyBegun, begun, func(n int64) { s.kept.Put(keyBegun, max(n, begun())) }))
 	return nil
@@ -74,6 +78,7 @@ func (s *base) take(v operator.Ref) {
 		return
 	}
 	old := s.rows.Find(r.Key)
+	bad := s.badFields(r.Key)
 	if r.Op == opPut {
 		if err := s.decode(r, old); err != nil {
 			s.x.Fail(bolt.Permanent(fmt.Errorf("table %q: %w", s.Name, err)))
@@ -81,15 +86,22 @@ func (s *base) take(v operator.Ref) {
 		}
 	}
 	emits := s.emits()
-	if old != nil && emits {
-		s.emit(old, -1, r.Round)
+	if emits {
+		s.emitKey(r.Key, old, bad, -1, r.Round)
 	}
-	if r.Op == opDelete {
+	if bad != nil || r.Op == opFault {
+		bad = s.updateBad(r, bad)
+	}
+	var row operator.Ref
+	switch r.Op {
+	case opDelete:
 		s.rows.Delete(operator.View(r.Key))
-		return
+	case opPut:
+		row = s.read
+		s.Row.Set(s.rows.At(r.Key), row)
 	}
-	if s.Row.Set(s.rows.At(r.Key), s.read); emits {
-		s.emit(s.read, 1, r.Round)
+	if emits {
+		s.emitKey(r.Key, row, bad, 1, r.Round)
 	}
 }
 
@@ -135,10 +147,16 @@ func (s *base) clear(r *Record) {
 	emits := s.emits()
 	for row := s.rows.Rows().From(0); row.Value != nil && !s.x.Failed(); row = s.rows.Rows().From(row.Number + 1) {
 		s.Row.Set(s.read, operator.Ref(row.Value))
-		if s.rows.Delete(row.Text); emits {
+		good := s.badFields(row.Key()) == nil
+		s.rows.Delete(row.Text)
+		if emits && good {
 			s.emit(s.read, -1, r.Round)
 		}
 	}
+	if emits {
+		s.emitAllBad(-1, r.Round)
+	}
+	s.clearBad()
 }
 
 func (s *base) advance(now int64) {
@@ -155,7 +173,11 @@ func (s *base) advance(now int64) {
 	if s.Key != nil {
 		keyer = s.Key.Keyer()
 	}
+	s.emitAllBad(1, now)
 	for row := s.rows.Rows().From(0); row.Value != nil && !s.x.Failed(); row = s.rows.Rows().From(row.Number + 1) {
+		if s.badFields(row.Key()) != nil {
+			continue
+		}
 		if keyer != nil && !bytes.Equal(keyer.Text(operator.Ref(row.Value)), row.Key()) {
 			s.x.Fail(bolt.Permanent(fmt.Errorf("table %q has stored a row under another key than its function gives now: "+
 				"take the earlier function, or give the rows up with --drop-state %[1]s", s.Name)))

@@ -12,6 +12,7 @@ import (
 )
 
 // An Item is a change on its way to a derived step. Package task knows it by its first field.
+// That of a fault has its ID as the key, its text as the data, and the round negated.
 type Item struct {
 	Key      []byte `askback:"round-key"`
 	Data     []byte
@@ -25,15 +26,35 @@ type Itemizer func(key, data []byte, row operator.Ref) (_, _ []byte, _ error)
 func Itemize(x operator.Host, rows Types, of Itemizer) *operator.Part {
 	key, data := []byte{}, []byte{} // never nil, which a tuple would tell from empty
 	item, next := new(Item), x.Output(0).At
+	itemize := func(row operator.Ref) (err error) {
+		defer caught(x, &err)
+		key, data, err = of(key[:0], data[:0], row)
+		return err
+	}
 	return &operator.Part{Ports: []operator.Push{{At: func(v operator.Ref) {
+		head := operator.As[Head](v)
+		fault := head.Fault
 		var err error
-		if key, data, err = of(key[:0], data[:0], RowOf(v)); err != nil {
-			x.FailFor(err, rows.Row, RowOf(v))
-		} else if len(data) > 0 {
-			head := operator.As[Head](v)
-			*item = Item{key, data, head.N, head.Round}
-			next(operator.RefTo(item))
+		if fault == nil {
+			err = itemize(RowOf(v))
 		}
+		if err != nil && !x.Rules().KeepsBadRows() {
+			x.FailFor(err, rows.Row, RowOf(v))
+			return
+		}
+		if err != nil {
+			fault = faultAt(x.StepName(), rows.Row, RowOf(v), err)
+			key, data = []byte{}, []byte{}
+		}
+		switch {
+		case fault != nil:
+			*item = Item{fault.ID[:], []byte(fault.Text), head.N, -head.Round}
+		case len(data) > 0:
+			*item = Item{key, data, head.N, head.Round}
+		default:
+			return
+		}
+		next(operator.RefTo(item))
 	}}}}
 }
 
@@ -50,11 +71,17 @@ type derived struct {
 	x      operator.Host
 	kernel kernel
 	waits  bool // it applies no round under another deploy than that of its generation
+	// ends is set if the table ends here. Then the step applies no round while it has faults; see stale.go.
+	ends  bool
+	out   *outlet      // takes the faults, unless it ends
+	keyed uniqueKernel // the kernel, if it is one
 
 	held     held
 	kept     *state.Map[string, int64]
 	changes  changes
 	withheld bool // the last watermark
+	alerted  bool // it has shown the faults that it has
+	shown    int  // their number
 }
 
 const (
@@ -71,7 +98,11 @@ func nodeSize(x operator.Host, size int) int { return min(size, max(64, x.Few())
 // part returns the step's part. All ports take items.
 func (d *derived) part(ports int) *operator.Part {
 	p := &operator.Part{Prepare: d.prepare, Withholds: func(int64) bool { return d.withheld }}
+	p.Alert = d.alert
 	p.Advance = func(now int64) { d.advance(now, d.x.Newest()) }
+	if !d.ends {
+		d.out = &outlet{change: d.x.OutputType(0).Make(), next: d.x.Output(0).At}
+	}
 	for range ports {
 		p.Ports = append(p.Ports, operator.Push{At: d.held.take})
 	}
@@ -81,6 +112,7 @@ func (d *derived) part(ports int) *operator.Part {
 func (d *derived) prepare(ctx bolt.Context) error {
 	var err1, err2 error
 	d.held.bags, err1 = bag.Open(ctx, "rounds", nodeSize(d.x, heldNode))
+	d.held.faults.bags = d.held.bags
 	d.held.runSize = min(runSize, 64*d.x.Few())
 	d.kept, err2 = state.Open[string, int64](ctx, "clock")
 	return errors.Join(err1, err2, d.kernel.open(ctx))
@@ -104,6 +136,7 @@ func (d *derived) advance(now, newest int64) {
 		d.kept.Put(keyGeneration, gen)
 		d.kept.Put(keyDeploy, int64(d.x.Deploy()))
 		d.kept.Delete(keyBroken)
+		d.forgetFaults()
 	}
 	for round := d.held.first(now); round != 0 && !d.x.Failed(); round = d.held.first(now) {
 		if d.waits && !first && !ended && d.redeployed() { // the next generation has the result of these rounds
@@ -123,6 +156,9 @@ func (d *derived) advance(now, newest int64) {
 		d.x.Fail(bolt.Permanent(fmt.Errorf("step %q: its input has ended, and the last changes do not fit what the earlier program has computed: "+
 			"let that program finish", d.name)))
 	}
+	if ended && d.stale() {
+		d.x.Fail(bolt.Permanent(fmt.Errorf("step %q: its input has ended with a bad row: %w", d.name, d.held.faults.first(keptFaults))))
+	}
 }
 
 func (d *derived) redeployed() bool { return int64(d.x.Deploy()) != number(d.kept, keyDeploy, 0) }
@@ -133,7 +169,15 @@ func (d *derived) apply(round int64, first bool) {
 		return
 	}
 	d.held.close(round, &d.changes)
-	switch err := d.kernel.apply(&d.changes, first); {
+	d.takeFaults(round)
+	var err error
+	if !d.ends {
+		err = d.kernel.apply(&d.changes, first)
+	} else {
+		err = d.applyIfGood(first)
+	}
+	d.alert()
+	switch {
 	case err == nil || d.x.Failed():
 	case d.redeployed():
 		d.kept.Put(keyBroken, 1)

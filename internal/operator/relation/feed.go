@@ -29,6 +29,7 @@ const (
 	opDelete
 	opClear
 	opCommit
+	opFault // Keep is a field, or nothing for the whole row, and Row the text
 )
 
 // A Feed makes the records of one input, in one task.
@@ -121,6 +122,15 @@ func (e *Editor) Put(key, row operator.Ref, keep []string) {
 func (e *Editor) Delete(key operator.Ref) {
 	e.key = e.keys.Encode(e.key[:0], key)
 	e.send(Record{Op: opDelete, Table: e.table, Key: e.key})
+}
+
+// Fail marks a field of the row of a key as bad.
+func (e *Editor) Fail(key operator.Ref, field string, why error) {
+	if e.err == nil && !e.x.Rules().KeepsBadRows() {
+		e.err = why
+	}
+	e.key = e.keys.Encode(e.key[:0], key)
+	e.send(Record{Op: opFault, Table: e.table, Key: e.key, Keep: []byte(field), Row: []byte(newFault(why, "").Text)})
 }
 
 // Clear deletes all rows.

@@ -24,6 +24,7 @@ type held struct {
 	name       [12]byte
 	item       []byte
 	rounds     bag.Cursor
+	faults     faults // those of a round are in the bag of its stamp
 }
 
 const runSize = 2 << 20
@@ -41,6 +42,10 @@ func (h *held) stamp(round int64) []byte {
 
 func (h *held) take(v operator.Ref) {
 	it := operator.As[Item](v)
+	if it.Round < 0 {
+		h.takeFault(it)
+		return
+	}
 	if it.Round != h.round {
 		h.round, h.run = it.Round, h.bags.Weight(nil, h.stamp(it.Round))
 	}
@@ -50,6 +55,14 @@ func (h *held) take(v operator.Ref) {
 	h.item = append(appendKey(h.item[:0], it.Key), it.Data...)
 	h.size += len(h.item)
 	h.bags.Add(h.of(h.round, h.run), h.item, it.N)
+}
+
+func (h *held) takeFault(it *Item) {
+	stamp := h.stamp(-it.Round)
+	if h.bags.Weight(nil, stamp) == 0 {
+		h.bags.Add(nil, stamp, 1)
+	}
+	h.faults.add(stamp, it.Key, it.Data, it.N)
 }
 
 func appendKey(dst, key []byte) []byte {
@@ -111,6 +124,7 @@ func (h *held) drop(round int64) {
 	for run := range runs + 1 {
 		h.bags.Clear(h.of(round, run))
 	}
+	h.bags.Clear(h.stamp(round))
 	h.bags.Add(nil, h.stamp(round), -runs)
 	h.round, h.size = 0, 0
 }

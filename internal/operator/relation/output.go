@@ -73,7 +73,11 @@ func (o Output) Part(x operator.Host, to Receiver) *operator.Part {
 		to.Serial = new(int64)
 	}
 	s := &outputting{Output: o, x: x, to: to, coder: newCoder(o.Row), detach: o.Row.Detach(), row: o.Row.Make()}
-	return (&derived{name: o.Name, x: x, kernel: s, waits: true}).part(1)
+	d := &derived{name: o.Name, x: x, kernel: s, waits: true, ends: true}
+	if o.NewKey != nil {
+		d.keyed = s
+	}
+	return d.part(1)
 }
 
 func (s *outputting) open(ctx bolt.Context) error {

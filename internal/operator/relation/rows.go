@@ -13,7 +13,10 @@ import (
 )
 
 // A Head precedes the row of a change.
-type Head struct{ N, Round int64 }
+type Head struct {
+	N, Round int64
+	Fault    *Fault // if not nil, it stands for the row
+}
 
 // RowOf returns the row of a change.
 func RowOf(change operator.Ref) operator.Ref { return operator.Field(change, unsafe.Sizeof(Head{})) }
@@ -114,7 +117,13 @@ func newOutlet(x operator.Host, t Types) outlet {
 
 // emit emits the row that has been set.
 func (o *outlet) emit(n, round int64) {
-	*operator.As[Head](o.change) = Head{n, round}
+	*operator.As[Head](o.change) = Head{N: n, Round: round}
+	o.next(o.change)
+}
+
+// emitFault emits a fault in place of a row.
+func (o *outlet) emitFault(f *Fault, n, round int64) {
+	*operator.As[Head](o.change) = Head{N: n, Round: round, Fault: f}
 	o.next(o.change)
 }
 

@@ -30,13 +30,15 @@ const (
 	Room   Kind = "room"   // its state nears the room of the task log
 	// Refused must not hinder: an upgrade may be the remedy, and anybody who reaches the port can cause it.
 	Refused Kind = "refused" // its webhook refuses all deliveries
+	// BadRows must not hinder either: an upgrade may be the remedy.
+	BadRows Kind = "bad_rows" // rows of a table cannot be decoded, computed or written, so a result stands still
 )
 
 // Kinds are all kinds of problem.
-var Kinds = []Kind{Call, Outage, Restarts, Log, Credit, Retention, Order, Input, Exits, Silent, Memory, Room, Refused}
+var Kinds = []Kind{Call, Outage, Restarts, Log, Credit, Retention, Order, Input, Exits, Silent, Memory, Room, Refused, BadRows}
 
 // Warns reports whether a task with a problem of this kind still works.
-func (k Kind) Warns() bool { return k == Memory || k == Room || k == Refused }
+func (k Kind) Warns() bool { return k == Memory || k == Room || k == Refused || k == BadRows }
 
 // A Problem keeps a task, or all tasks of a worker, from their work, or warns that something soon will.
 type Problem struct {
