@@ -35,6 +35,7 @@ func compile(t *Topology, parallel map[string]int) *topology.Builder {
 		c.checkInOrder(n)
 		c.checkTable(n)
 	}
+	c.tieStreams()
 	if !slices.ContainsFunc(t.nodes, func(n *node) bool { return n.kind == source }) {
 		c.reject("", "has no source: begin with From")
 	}

@@ -97,10 +97,12 @@ type Enriched[K, L, R any] struct {
 //
 //	priced := table.Enrich(orders, customers, Order.Customer, Customer.Key).Left("priced")
 //
-// The stream waits until the table has had its first round, and after a change of plan until the
-// table is computed anew. Else it never waits for the table. A value meets the table as it was
-// after some round; which one depends on how far both have come, and no failure changes it. For the
-// row that was valid when a value happened, see stream.Enrich.
+// At each start the stream waits until the table has caught up, and later while the table has a bad
+// row. Else it never waits for the table. A value meets the table as it was after some round; which
+// one depends on how far both have come, and no failure changes it. For the row that was valid when
+// a value happened, see stream.Enrich.
+//
+// A stream and a table of one postgres.Follow meet in the order of their commits.
 //
 // The pairs have the event time of the stream, and those of a key keep its order. The report counts
 // the values that have found no row.
@@ -140,7 +142,9 @@ func (j joined) enrich(name string, values untyped, pairs *operator.Type, pair f
 		{From: values, Type: j.sides[0].Row, Key: j.sides[0].Key},
 		j.tables[1].items(name+"-rows", j.sides[1].Key, func() relation.Itemizer { return j.sides[1].Itemizer(1) }),
 	}
-	s.Make = relation.Enrich{Name: name, Sides: j.sides, Pairs: pairs, Pair: pair}.Part
+	s.Make = func(x operator.Host) *operator.Part {
+		return relation.Enrich{Name: name, Sides: j.sides, Pairs: pairs, Pair: pair, Tied: s.Tied}.Part(x)
+	}
 	s.needs(j.has)
 	s.keeps(j.sides[1].Row)
 	return s.add()

@@ -112,7 +112,7 @@ func newLog(in untyped, name, owner string, values *operator.Type, has bool) *lo
 	s := step{Name: name, Inputs: []operator.DeclaredInput{{From: in, Type: values}}, Output: l.feed.Records, Feed: &l.feed}
 	s.Make = func(x operator.Host) *operator.Part {
 		f, r := relation.NewFeed(x), l.reading
-		r.Signs = l.feed.Complete && l.feed.LogsAhead
+		r.Signs, r.Tied = l.feed.Complete && l.feed.LogsAhead, l.feed.Tied
 		for _, t := range l.tables {
 			r.Edits = append(r.Edits, t.edit(f.Editor(t.id, t.keys, t.row)))
 		}

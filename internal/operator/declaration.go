@@ -24,6 +24,19 @@ type Declaration struct {
 
 	Feed *Feed  // it makes the edits of base tables
 	Base uint32 // of a base table, whose input is a feed: its id there
+	Tied bool   // of an Enrich: its stream comes from the Tier of its table; package stream sets this
+}
+
+// A Tier is a source whose stream can meet its own tables in the order of their commits.
+type Tier interface {
+	// Tie is called before the source is opened. From then on the source
+	//
+	//   - ends a round after each transaction that has values for a stream;
+	//   - gives all events of a round one time, in whole microseconds, at least two after that of the
+	//     round before. The first round after a start has a new time, which is not before the start.
+	//
+	// If present is false, that round need not wait until the source has caught up.
+	Tie(present bool)
 }
 
 // The first fields of the tuples of tables; see package relation.
@@ -46,6 +59,7 @@ type Feed struct {
 	Marked       bool // it does so by values, so these must come in order
 	Complete     bool // see table.Log
 	LogsAhead    bool // its source does, so no replay repeats it; package stream sets this
+	Tied         bool // its source was told Tie; package stream sets this
 
 	// Of the sequencer, if this is its first feed.
 	Sequencer string

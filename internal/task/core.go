@@ -257,7 +257,7 @@ func (c *Core) Work() (busy bool) {
 		return c.source.poll() || busy
 	case c.work.Kind == recovery.RunTimer && c.work.Value == 0:
 		c.clock.decideIdle()
-	case c.work.Kind == recovery.RunTimer && c.work.Value == greeting:
+	case c.work.Kind == recovery.RunTimer && c.work.Value == Greeting:
 		c.timer.greet()
 	case c.work.Kind == recovery.RunTimer:
 		c.timer.runTimer()
@@ -285,7 +285,7 @@ func (c *Core) nextWork() {
 		return
 	}
 	if c.op.typed != nil && c.op.typed.Ungreeted() {
-		c.handle(recovery.Event{Kind: recovery.TimerDue, Value: greeting})
+		c.handle(recovery.Event{Kind: recovery.TimerDue, Value: Greeting})
 	}
 	if c.timer.tickEvery > 0 && c.now >= c.timer.dueAt && (c.phase.quiesce() == 0 || c.machine.Status().ReplayDebt) { // a debt may be one of ticks
 		c.handle(recovery.Event{Kind: recovery.TimerDue, Value: uint64(c.cfg.Now().UnixNano())})

@@ -21,9 +21,9 @@ func (d *timer) runTimer() {
 	}
 }
 
-// greeting is the time of the run in which an operator learns of a deploy. It comes after the
+// Greeting is the time of the run in which an operator learns of a deploy. It comes after the
 // recorded runs, and before any new input. It is recorded like a tick, so a replay has it at the same place.
-const greeting = 1
+const Greeting = 1
 
 func (d *timer) greet() {
 	d.op.typed.Greet(d.ctx, d.outputs.main)

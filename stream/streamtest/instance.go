@@ -151,7 +151,10 @@ func (m *observed) Step(ev recovery.Event, do *recovery.Actions) {
 	for i := range do.List[before:] {
 		switch a := &do.List[before+i]; a.Kind {
 		case recovery.RunTimer:
-			m.in.works, m.in.ticked = true, time.Unix(0, int64(a.Value))
+			m.in.works = true
+			if a.Value != task.Greeting {
+				m.in.ticked = time.Unix(0, int64(a.Value))
+			}
 		case recovery.Deliver, recovery.Poll, recovery.Finish:
 			m.in.works = true
 		}

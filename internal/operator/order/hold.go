@@ -56,6 +56,9 @@ func (h *Hold) Next() (at int64, ok bool) {
 	return d.At, ok
 }
 
+// Len returns how many values are held.
+func (h *Hold) Len() int { return h.values.Len() }
+
 // Has reports whether a value of that time, or an earlier one, is held.
 func (h *Hold) Has(until int64) bool {
 	at, ok := h.Next()

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/bag"
 	"github.com/askback/askback/internal/operator/order"
@@ -18,6 +19,7 @@ type Enrich struct {
 	Sides [2]Side
 	Pairs *operator.Type
 	Pair  func(pair, left, right operator.Ref)
+	Tied  bool // both come from one log; see tied.go
 }
 
 // An enriching is one task of an Enrich.
@@ -28,10 +30,14 @@ type enriching struct {
 	keyer   *operator.Keyer
 	rows    *coder
 	bags    *bag.Bags
-	waiting *order.Hold // the values that came before the table was loaded
+	waiting *order.Hold // the values that came before the table was ready
 	marks   []string    // the keys of the watermarks of the table's channels
 	found   bag.Cursor
 	check   func() // is called at the first value
+
+	deploy  int64 // of the running program. It is no determinant, so it only calls for a greeting
+	greeted bool  // the state has that deploy
+	ready   bool  // what isReady has found; it is asked again while this is false
 
 	row, pair operator.Ref
 	next      func(operator.Ref)
@@ -41,6 +47,8 @@ const (
 	tablePort   = 1
 	keyWithheld = "withheld"
 	keyMissed   = "missed"
+	keyMark     = "mark"    // the newest of the table
+	keyStarted  = "started" // the deploy of the last greeting
 )
 
 // Part returns the part of one task.
@@ -54,15 +62,17 @@ func (e Enrich) Part(x operator.Host) *operator.Part {
 	return &operator.Part{
 		Ports: []operator.Push{{At: s.take}, {At: s.table.held.take}}, Prepare: s.table.prepare, Mark: s.mark, Withholds: s.withholds,
 		Busy:    func() bool { return s.waiting.Has(timeline.Max) },
-		Loading: func() bool { return !s.table.loaded() },
-		Missed:  func() uint64 { return uint64(number(s.table.kept, keyMissed, 0)) },
+		Loading: func() bool { return !s.isReady() },
+		Greet:   s.greet, Ungreeted: s.ungreeted, Alert: s.table.alert,
+		Missed: func() uint64 { return uint64(number(s.table.kept, keyMissed, 0)) },
 	}
 }
 
 func (s *enriching) open(ctx bolt.Context) error {
-	deploy := int64(s.x.Deploy())
+	s.deploy = int64(s.x.Deploy())
+	s.Tied = s.Tied && s.x.Rules().EnrichWaits()
 	s.check = func() {
-		if number(s.table.kept, s.marks[0], 0) == timeline.End && number(s.table.kept, keyDeploy, deploy) != deploy {
+		if number(s.table.kept, s.marks[0], 0) == timeline.End && number(s.table.kept, keyDeploy, s.deploy) != s.deploy {
 			s.x.Warn("the sources of its table ended in an earlier run, so the table is as that run has computed it. " +
 				"If functions of the table have changed since, take a savepoint and start from that")
 		}
@@ -99,11 +109,47 @@ func (s *enriching) take(v operator.Ref) {
 		s.check()
 		s.check = nil
 	}
-	if s.table.loaded() {
+	if !s.Tied && s.isReady() {
 		s.join(v)
 	} else {
 		s.waiting.Put(0, 0, v)
 	}
+}
+
+// ungreeted reports whether the state is yet to learn of the running program.
+func (s *enriching) ungreeted() bool {
+	if !s.greeted {
+		started, known := s.table.kept.Get(keyStarted)
+		s.greeted = known && started == s.deploy || !s.x.Rules().EnrichWaits()
+	}
+	return !s.greeted
+}
+
+// greet notes a deploy. In a replay it may be an earlier one.
+func (s *enriching) greet() {
+	s.table.kept.Put(keyStarted, int64(s.x.Deploy()))
+	s.greeted, s.ready = false, false
+}
+
+// isReady reports whether the table has had its first round since the program has started, and has no bad row.
+func (s *enriching) isReady() bool {
+	if s.ready {
+		return true
+	}
+	kept := s.table.kept
+	computed := number(kept, keyDeploy, 0)
+	current := number(kept, keyStarted, computed) == computed || s.least() == timeline.End
+	s.ready = s.table.loaded() && !s.table.stale() && current
+	return s.ready
+}
+
+// least returns the least watermark of the table's channels.
+func (s *enriching) least() int64 {
+	least := int64(timeline.End)
+	for _, key := range s.marks {
+		least = min(least, number(s.table.kept, key, timeline.Min))
+	}
+	return least
 }
 
 func (s *enriching) join(v operator.Ref) {
@@ -125,8 +171,12 @@ func (s *enriching) join(v operator.Ref) {
 	}
 }
 
-// withholds keeps a watermark of the stream back while values before it wait.
+// withholds keeps a watermark of the stream back while values before it wait. Those of a tied stream
+// are no event time.
 func (s *enriching) withholds(at int64) bool {
+	if s.Tied && at < int64(eventtime.Over) {
+		return true
+	}
 	waits := s.waiting.Has(timeline.Max)
 	if waits {
 		s.table.kept.Put(keyWithheld, at)
@@ -135,28 +185,45 @@ func (s *enriching) withholds(at int64) bool {
 }
 
 func (s *enriching) mark(port, channel int, at int64) {
-	if port != tablePort {
-		return
-	}
 	kept := s.table.kept
-	kept.Put(s.marks[channel], at)
-	least, newest := int64(timeline.End), number(kept, "mark", timeline.Min)
-	if at != timeline.End && at > newest {
-		newest = at
-		kept.Put("mark", at)
-	}
-	for _, key := range s.marks {
-		least = min(least, number(kept, key, timeline.Min))
-	}
-	if s.table.advance(least, newest); !s.table.loaded() {
+	switch {
+	case port == tablePort:
+		kept.Put(s.marks[channel], at)
+		if at != timeline.End && at > number(kept, keyMark, timeline.Min) {
+			kept.Put(keyMark, at)
+		}
+	case s.Tied:
+		s.endTurn(at)
+	default:
 		return
 	}
-	for s.waiting.Has(timeline.Max) && !s.x.Failed() {
-		_, v := s.waiting.Take()
-		s.join(v)
+	if s.Tied {
+		s.takeTurns()
+	} else {
+		s.advance(s.least())
+		s.release(s.waiting.Len())
 	}
-	if withheld, ok := kept.Get(keyWithheld); ok {
+	withheld, some := kept.Get(keyWithheld)
+	if some && !s.waiting.Has(timeline.Max) {
 		kept.Delete(keyWithheld)
 		s.x.Advance(withheld)
 	}
+}
+
+// advance applies the rounds up to a stamp.
+func (s *enriching) advance(to int64) {
+	s.table.advance(to, number(s.table.kept, keyMark, timeline.Min))
+	s.ready = false
+}
+
+// release joins the next n values that wait, and reports whether the table was ready for that.
+func (s *enriching) release(n int) bool {
+	if !s.isReady() {
+		return false
+	}
+	for ; n > 0 && !s.x.Failed(); n-- {
+		_, v := s.waiting.Take()
+		s.join(v)
+	}
+	return true
 }

@@ -52,6 +52,7 @@ type Reading struct {
 	// Signs has each commit name its deploy. One that an earlier program has left in flight says
 	// nothing about the tables that this one has yet to copy.
 	Signs bool
+	Tied  bool // see tied.go
 }
 
 // NewFeed returns the feed of a task. Its key is never nil, which a tuple would tell from an empty one.
@@ -75,6 +76,9 @@ func (f *Feed) Part(r Reading) *operator.Part {
 				f.key = binary.AppendUvarint(f.key, f.x.Deploy())
 			}
 			f.send(Record{Op: opCommit, Key: f.key})
+			if r.Tied && f.x.Rules().EnrichWaits() {
+				f.x.Advance(f.at)
+			}
 		}
 	}}}}
 }

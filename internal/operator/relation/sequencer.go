@@ -95,6 +95,9 @@ func (s *sequencer) take(feed int, v operator.Ref) {
 	r := operator.As[Record](v)
 	if r.Op == opCommit {
 		s.Within[feed] = false
+		if s.feeds[feed].Tied && s.x.Rules().EnrichWaits() && r.Round > max(s.Last, s.Open) { // a stream waits for it
+			s.Open = s.stamp(r.Round, generation(s.Last))
+		}
 		s.close(feed, r.Key)
 		return
 	}

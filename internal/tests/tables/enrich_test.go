@@ -60,6 +60,33 @@ func TestEnrichWaitsForTheFirstRoundOnly(t *testing.T) {
 	})
 }
 
+// The orders of a stop come at once after the start, and their customers only later.
+func TestEnrichWaitsForItsTableAtEachStart(t *testing.T) {
+	streamtest.KillEverywhere(t, func(t testing.TB, h *streamtest.Harness) {
+		orders, edits := streamtest.In[order](h, "orders"), streamtest.In[edit](h, "edits")
+		log := table.Transactions(edits.Stream(), "log", func(e edit) bool { return e.Ends }).Complete("")
+		customers := table.From(log, "rows", func(e edit, to *table.Editor[int64, row]) error {
+			if e.Kind == empty {
+				to.Clear()
+			}
+			to.Put(e.Row.A, e.Row)
+			return nil
+		})
+		out := streamtest.Out(h, "out", table.Enrich(orders.Stream(), customers, order.customer, row.key).Left("named"))
+		edits.Send(edit{Kind: empty, Row: row{A: 1, C: "ada"}, Ends: true})
+		orders.Send(order{Customer: 1})
+		h.Advance(time.Second)
+		h.Restart()
+		orders.Send(order{Customer: 2})
+		h.Advance(2 * time.Second)
+		edits.Send(edit{Row: row{A: 2, C: "bob"}, Ends: true})
+		h.Advance(time.Second)
+		if got := names(out.Values()); !slices.Equal(got, []string{"ada", "bob"}) {
+			t.Errorf("got %q", got)
+		}
+	})
+}
+
 // Neither the wait for the table nor its rounds make a value late, and a silent table holds no window open.
 func TestEnrichKeepsTheEventTimeOfItsStream(t *testing.T) {
 	for _, end := range []bool{false, true} {

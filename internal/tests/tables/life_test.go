@@ -142,15 +142,19 @@ func (mirror) NewKey() func([]byte, counted) ([]byte, error) {
 // newReplica returns one, and the function that ends a table in it.
 func newReplica(t *testing.T) (*replica, func(table.Table[row])) {
 	r := &replica{t: t, rows: map[string]counted{}}
+	return r, func(of table.Table[row]) {
+		table.To(table.Group(of, "counted", func(r row) row { return r }, table.Count[row]()), "out", r.mirror())
+	}
+}
+
+func (r *replica) mirror() mirror {
 	open := func(task bolt.Task) (connect.Output[table.Write[counted], table.Write[counted]], error) {
 		if task.Alias.Index > 0 { // a cell that the sink might have had
-			return &claim{replica: &replica{t: t}}, nil
+			return &claim{replica: &replica{t: r.t}}, nil
 		}
 		return &claim{replica: r}, nil
 	}
-	return r, func(of table.Table[row]) {
-		table.To(table.Group(of, "counted", func(r row) row { return r }, table.Count[row]()), "out", mirror{connect.NewSink(open, connect.SinkOptions{})})
-	}
+	return mirror{connect.NewSink(open, connect.SinkOptions{})}
 }
 
 // A running is a run that the test ends.
@@ -161,18 +165,35 @@ type running struct {
 	err    error
 	kill   atomic.Pointer[faults.Controller]
 	job    askback.Job
+	bad    atomic.Value // the texts of the problems with bad rows
 }
 
 func start(t *testing.T, top *stream.Topology, options ...askback.Option) *running {
 	ctx, cancel := context.WithCancel(t.Context())
 	r := &running{drain: make(chan struct{}), cancel: cancel, done: make(chan struct{})}
 	options = append(options, askback.WithDrain(r.drain, 0), askback.WithJob(&r.job), faults.Control(r.kill.Store))
+	options = append(options, askback.OnProgress(r.noteBadRows))
 	go func() {
 		defer close(r.done)
 		_, r.err = askback.Run(ctx, top, options...)
 	}()
 	t.Cleanup(r.crash)
 	return r
+}
+
+func (r *running) noteBadRows(p askback.Progress) {
+	var texts string
+	for _, task := range p.Tasks {
+		if task.Problem != nil && task.Problem.Kind == askback.ProblemBadRows {
+			texts += task.Problem.Text
+		}
+	}
+	r.bad.Store(texts)
+}
+
+func (r *running) badRows() string {
+	texts, _ := r.bad.Load().(string)
+	return texts
 }
 
 func (r *running) crash() {
@@ -245,7 +266,7 @@ func TestLoadedTableBeginsAnewOnlyWithItsSource(t *testing.T) {
 	run.await(t, func() bool { return copied.shows(bag{{A: 2}: 1}) })
 }
 
-func TestFailedJobGoesOnWithAnotherPlan(t *testing.T) {
+func TestRepairedFunctionHealsABadRow(t *testing.T) {
 	in := &tape{log: []edit{
 		{Row: row{1, 5, "a"}}, {Row: row{2, 5, "b"}, Ends: true},
 		{Row: row{1, 4, "a"}}, {Row: row{3, 1, "bad"}, Ends: true},
@@ -259,9 +280,8 @@ func TestFailedJobGoesOnWithAnotherPlan(t *testing.T) {
 	run := start(t, sums(in, mirrored, true, 2), dir)
 	run.await(t, func() bool { return copied.shows(first) })
 	in.released.Store(6)
-	if <-run.done; run.err == nil || !strings.Contains(run.err.Error(), "no such group") {
-		t.Fatalf("the broken job ends with %v", run.err)
-	}
+	run.await(t, func() bool { return strings.Contains(run.badRows(), "no such group") })
+	run.stop(t)
 	run = start(t, sums(in, mirrored, false, 3), dir)
 	run.await(t, func() bool { return copied.shows(last) })
 

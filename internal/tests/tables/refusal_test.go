@@ -70,7 +70,7 @@ func TestWrongResultsAreLoud(t *testing.T) {
 		}, "was never added"},
 		"overflow": {func(_ *streamtest.Harness, in table.Table[row]) {
 			table.Group(in, "g", func(row) int64 { return 0 }, table.Sum(func(row) int64 { return math.MaxInt64 }))
-		}, "the sum 18446744073709551614 does not fit into int64"},
+		}, "does not fit into int64"},
 		"one key": {func(_ *streamtest.Harness, in table.Table[row]) {
 			same := table.Map(in, "same", func(r row) counted { return counted{Value: r.A} })
 			table.To(same, "out", mirror{new(discard)})
@@ -79,7 +79,8 @@ func TestWrongResultsAreLoud(t *testing.T) {
 		h := streamtest.New(t)
 		in := streamtest.In[edit](h, "in")
 		c.declare(h, rowsOf(in.Stream()))
-		in.Send(edit{Row: row{A: 1}}, edit{Row: row{A: 2}, Ends: true}, edit{Kind: remove, Row: row{A: 1}, Ends: true})
+		in.Send(edit{Row: row{A: 1}}, edit{Row: row{A: 2}}, edit{Row: row{A: 3}, Ends: true})
+		in.Send(edit{Kind: remove, Row: row{A: 1}, Ends: true})
 		if err := h.TryFinish(); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: got %v, want an error with %q", name, err, c.want)
 		}

@@ -1,0 +1,77 @@
+package stream
+
+import (
+	"slices"
+
+	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/stored/meaning"
+)
+
+// tieStreams finds each table.Enrich whose stream and table come from one log, and has them meet in
+// the order of their commits. That order is known only in the task that reads the log.
+func (c *compiler) tieStreams() {
+	enriches := slices.DeleteFunc(slices.Clone(c.t.nodes), func(n *node) bool {
+		return n.state.Kind != meaning.TableEnrich || n.rounds == nil
+	})
+	for _, n := range enriches {
+		feed := n.sharedFeed()
+		if feed == nil {
+			continue
+		}
+		why := c.untied(n, feed)
+		if why != "" {
+			c.warn(n, "its stream and its table come from source %q, and a value may miss a row that was "+
+				"committed before it: %s", feed.sourceOfFeed().name, why)
+		}
+		settle(&n.table.Tied, why == "")
+	}
+	for _, n := range enriches {
+		if !n.table.Tied {
+			continue
+		}
+		present := slices.ContainsFunc(enriches, func(other *node) bool {
+			return !other.table.Tied && other.rounds.current() == n.rounds.current()
+		})
+		feed := n.sharedFeed()
+		if !feed.table.Feed.Tied {
+			feed.table.Feed.Tied = true
+			feed.sourceOfFeed().from.(operator.Tier).Tie(present)
+		}
+	}
+}
+
+// settle writes only what has changed, since a topology may be compiled again while it runs.
+func settle(flag *bool, to bool) {
+	if *flag != to {
+		*flag = to
+	}
+}
+
+// sourceOfFeed returns the step that a feed reads.
+func (n *node) sourceOfFeed() *node { return n.ports[0].edges[0].from.node }
+
+// sharedFeed returns the feed of an Enrich's table whose source is also one of its stream; nil if there is none.
+func (n *node) sharedFeed() *node {
+	before := upstream(n.ports[:1], func(n *node) bool { return n.state.Kind == meaning.Rounds })
+	for _, feed := range n.rounds.current().feeds {
+		_, ties := feed.sourceOfFeed().from.(operator.Tier)
+		if ties && slices.Contains(before, feed.sourceOfFeed()) {
+			return feed
+		}
+	}
+	return nil
+}
+
+// untied returns why the stream of an Enrich cannot be tied to a feed, with the remedy; "" if it can.
+func (c *compiler) untied(n, feed *node) string {
+	reader, edges := c.of[feed.sourceOfFeed()], n.ports[0].edges
+	switch {
+	case len(n.rounds.current().feeds) > 1:
+		return "the table shares its rounds with other sources. Join their tables by an Enrich of their own"
+	case len(edges) > 1 || c.of[edges[0].from.node] != reader || c.of[feed] != reader:
+		return "the stream passes other tasks first. Put only Map, Filter and FlatMap before this step"
+	case reader.assigns():
+		return "the source's task assigns event time. Put AssignTime behind this step, or declare it Isolate"
+	}
+	return ""
+}
