@@ -60,10 +60,14 @@ func declareStep(d *operator.Declaration) *output {
 	switch {
 	case d.Kind == meaning.BaseTable:
 		rounds.bases = append(rounds.bases, n)
-		if f := d.Inputs[0].Feed; f.Transactions && !f.Marked {
-			feed := rounds.feeds[slices.IndexFunc(rounds.feeds, func(n *node) bool { return n.table.Feed == f })]
+		f := d.Inputs[0].Feed
+		feed := rounds.feeds[slices.IndexFunc(rounds.feeds, func(n *node) bool { return n.table.Feed == f })]
+		_, n.state.Cache = feed.sourceOfFeed().from.(operator.Copier)
+		if f.Transactions && !f.Marked {
 			n.state.Loads = namesOf(slices.DeleteFunc(feed.ancestors(), func(n *node) bool { return n.kind != source }))
 		}
+	case d.Kind == meaning.TableOutput:
+		n.state.Cache = d.Internal // a mirror is told all rows anew
 	case d.Kind == meaning.TableEnrich:
 		n.ports[1].aside = true
 	case d.Feed != nil:

@@ -27,6 +27,9 @@ type Declaration struct {
 	Tied bool   // of an Enrich: its stream comes from the Tier of its table; package stream sets this
 }
 
+// A Copier is a source that sends all rows of a table again when their type has changed.
+type Copier interface{ CopiesAgain() }
+
 // A Tier is a source whose stream can meet its own tables in the order of their commits.
 type Tier interface {
 	// Tie is called before the source is opened. From then on the source

@@ -7,9 +7,10 @@ import (
 )
 
 // Recalling returns the choices with those that follow from the job's history: a step gets its state
-// back under a former name, and goes on without what an upgrade had added to it.
+// back under a former name, and goes on without what an upgrade had added to it. A cache that does not fit is dropped.
 func (c Choices) Recalling(was *Manifest, now []Declared) Choices {
-	return c.withFormerNames(was, now).withExchangesUndone(was, now).withoutAdditions(was, now)
+	c = c.withFormerNames(was, now).withExchangesUndone(was, now)
+	return c.withoutStaleCaches(was, now).withoutAdditions(was, now)
 }
 
 // Remains are what one task keeps of a savepoint beside the state of its steps.

@@ -77,6 +77,9 @@ func (s *base) take(v operator.Ref) {
 		s.clear(r)
 		return
 	}
+	if s.Complete && !s.emits() && number(s.kept, keyBegun, 0) == 0 { // it was in flight to rows that are dropped
+		return
+	}
 	old := s.rows.Find(r.Key)
 	bad := s.badFields(r.Key)
 	if r.Op == opPut {
