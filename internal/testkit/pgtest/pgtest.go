@@ -9,7 +9,7 @@
 //
 // It is for system tests (package suite). It needs initdb and postgres, from the PATH or from where
 // Debian's package postgresql puts them. Since PostgreSQL refuses to run as root, root runs it as
-// the user postgres or nobody.
+// the user postgres or nobody. StartNewest needs PostgreSQL 18 too.
 package pgtest
 
 import (
@@ -46,13 +46,18 @@ type Server struct {
 // Start makes a cluster and runs it until the test ends.
 func Start(t testing.TB) *Server {
 	t.Helper()
-	return start(t, (*Server).initdb)
+	return start(t, find(), (*Server).initdb)
 }
 
 // StartLogical is Start with wal_level=logical, and further settings such as "wal_sender_timeout=1s".
 func StartLogical(t testing.TB, settings ...string) *Server {
 	t.Helper()
-	return start(t, func(s *Server) {
+	return startLogical(t, find(), settings)
+}
+
+func startLogical(t testing.TB, bin string, settings []string) *Server {
+	t.Helper()
+	return start(t, bin, func(s *Server) {
 		s.settings = append([]string{"wal_level=logical"}, settings...)
 		s.initdb()
 	})
@@ -61,7 +66,7 @@ func StartLogical(t testing.TB, settings ...string) *Server {
 // Copy runs a second server with the data that this one has now, as a replica does that is promoted later.
 func (s *Server) Copy() *Server {
 	s.t.Helper()
-	return start(s.t, func(to *Server) {
+	return start(s.t, s.bin, func(to *Server) {
 		to.run(nil, s.bin+"/pg_basebackup", "-d", s.DSN(), "-D", to.data(), "--checkpoint=fast", "--no-sync", "--no-manifest")
 	})
 }
@@ -80,10 +85,10 @@ func (s *Server) Freeze() (restore func()) {
 	}
 }
 
-func start(t testing.TB, fill func(*Server)) *Server {
+func start(t testing.TB, bin string, fill func(*Server)) *Server {
 	t.Helper()
 	suite.Uses(t, "PostgreSQL")
-	s := &Server{t: t, bin: find()}
+	s := &Server{t: t, bin: bin}
 	if s.bin == "" {
 		suite.Lacks(t, "there is no PostgreSQL (initdb, postgres) on this machine: install Debian's package postgresql")
 	}
@@ -106,7 +111,7 @@ const stop = `[ ! -e "$1" ] || kill -QUIT "$(cat "$1")"`
 // empty holds the files of an empty cluster. To write them takes a tenth of the time of initdb.
 var empty struct {
 	sync.Mutex
-	archive []byte
+	archives map[string][]byte // by the directory of the programs
 }
 
 // initdb makes an empty cluster. Only the first call of a process runs the program of that name.
@@ -114,12 +119,15 @@ func (s *Server) initdb() {
 	s.t.Helper()
 	empty.Lock()
 	defer empty.Unlock()
-	if empty.archive != nil {
-		s.run(empty.archive, "tar", "-xpf", "-")
+	if empty.archives[s.bin] != nil {
+		s.run(empty.archives[s.bin], "tar", "-xpf", "-")
 		return
 	}
 	s.run(nil, s.bin+"/initdb", "-D", s.data(), "-U", "askback", "-A", "trust", "-E", "UTF8", "--wal-segsize=1", "--no-sync", "--no-instructions")
-	empty.archive = s.run(nil, "tar", "-cf", "-", "data")
+	if empty.archives == nil {
+		empty.archives = map[string][]byte{}
+	}
+	empty.archives[s.bin] = s.run(nil, "tar", "-cf", "-", "data")
 }
 
 // run runs a program as the server's user in its directory, and returns what it prints.

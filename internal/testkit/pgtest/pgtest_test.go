@@ -68,3 +68,16 @@ func TestKillEndsSessionsThatDoNotNotice(t *testing.T) {
 		t.Error("an endless statement has succeeded")
 	}
 }
+
+func TestPromotedStandbyTakesWrites(t *testing.T) {
+	suite.System(t)
+	standby := pgtest.StartNewest(t).Standby()
+	db := must.Get(sql.Open("pgx", standby.DSN()))
+	defer db.Close()
+	const write = "CREATE TABLE words (word text)"
+	if _, err := db.Exec(write); err == nil {
+		t.Error("a standby takes a write")
+	}
+	standby.Promote()
+	must.Get(db.Exec(write))
+}
