@@ -23,6 +23,7 @@ type FollowConfig struct {
 	Publication string
 	// Slot names the replication slot, which the source creates. Default: "askback_", the name of the job,
 	// "_" and that of the source. With another name the job begins another slot, and copies its tables again.
+	// A source without Changes makes a lost slot anew by itself.
 	Slot string
 	// NoCopy has Changes begin with the log, without the rows that are there. It has no effect on Table.
 	NoCopy bool
@@ -35,7 +36,8 @@ type Database struct {
 	config follow.Config
 	events stream.Stream[follow.Event]
 	log    *tables.Log[follow.Event] // nil until there is a Table
-	names  []string                  // of the tables, as they were declared
+	top    *stream.Topology
+	names  []string // of the tables, as they were declared
 }
 
 // Follow adds a source that copies tables of a database, and then reads their changes from its log.
@@ -45,17 +47,20 @@ type Database struct {
 // The slot keeps the server's log while the job is stopped. Drop it when you give the job up.
 func Follow(t *stream.Topology, name string, c FollowConfig) *Database {
 	db := &Database{config: follow.Config{Name: name, DSN: c.DSN, Publication: cmp.Or(c.Publication, "askback"), Slot: c.Slot, NoCopy: c.NoCopy, Plaintext: c.Plaintext}}
+	db.top = t
 	source := followSource{connect.NewSource(db.config.Open), db}
 	db.events = stream.From(t, name, source).Parallel(1).LogAhead(true)
 	return db
 }
 
 // Table returns a table of the database, "orders" or "schema.orders", in exactly this spelling. It needs a
-// primary key, which T need not have. Each exported field of T takes a column, named as for Sink. The
-// step has the name of the table, with "-" for a dot.
+// primary key, or a unique index as its replica identity, which T need not have. Each exported field of T takes
+// a column, named as for Sink. The step has the name of the table, with "-" for a dot. If an earlier Table of the
+// topology has taken that name, the name of the source and "-" precede it.
 //
 // All tables of one Database change together, by whole transactions. A table is copied again when T
 // has changed, or when its rows may have changed without the log; later steps get the differences.
+// While a row has a value that does not fit its field, results stay as they are, and an alert names it.
 func Table[T any](db *Database, name string) tables.Table[T] {
 	target, step := db.add(name, reflect.TypeFor[T](), false)
 	return tables.From(db.transactions(), step, func(all follow.Event, to *tables.Editor[[]byte, T]) error {
@@ -70,6 +75,9 @@ func Table[T any](db *Database, name string) tables.Table[T] {
 				to.Delete(bare(e.OldKey))
 			}
 			to.Patch(bare(e.Key), *(*T)(e.Row), e.Missing)
+			for f := e.Failed; f != nil; f = f.Next {
+				to.Fail(bare(e.Key), f.Field, f.Why)
+			}
 		}
 		return nil
 	})
@@ -138,7 +146,7 @@ func Changes[T any](db *Database, name string) stream.Stream[Change[T]] {
 func (db *Database) transactions() tables.Log[follow.Event] {
 	if db.log == nil {
 		ends, at := func(e follow.Event) bool { return e.Op == follow.End }, func(e follow.Event) time.Time { return e.Time() }
-		db.log = new(tables.Transactions(db.events, db.config.Name+"-edits", ends).TimeBy(at).Complete("set FollowConfig.Slot to a new name, and then drop the old slot"))
+		db.log = new(tables.Transactions(db.events, db.config.Name+"-edits", ends).TimeBy(at).Complete("start with --drop-state and its name"))
 	}
 	return *db.log
 }
@@ -149,6 +157,9 @@ var notInStepName = regexp.MustCompile(`[^A-Za-z0-9_-]`)
 func (db *Database) add(name string, row reflect.Type, changes bool) (target int, step string) {
 	if step = notInStepName.ReplaceAllString(name, "-"); changes {
 		step += "-changes"
+	}
+	if !claimStep(db.top, step) {
+		step = db.config.Name + "-" + step
 	}
 	t := follow.Target{Step: step, Table: table(name), Type: row, Stream: changes}
 	err := errors.New("it is no struct")

@@ -56,10 +56,9 @@ func TestFollowRestoredServer(t *testing.T) {
 			for w.ask("SELECT 1") != "1" { // the pool has dead connections
 			}
 			w.exec(c.other+";", fmt.Sprintf(filler, 500_000))
-			if j = w.start(into[pair](v)); name != "harmless" {
-				j.fails("put back to an earlier state", "FollowConfig.Slot")
-				w.config.Slot = "second"
-				j = w.start(into[pair](v))
+			j = w.start(into[pair](v))
+			if name != "harmless" {
+				j.says("put back to an earlier state")
 			}
 			w.exec("INSERT INTO t VALUES (3, 3)")
 			j.shows(v, pairsText)
@@ -286,7 +285,9 @@ func TestFollowTextThatIsNoUnicode(t *testing.T) {
 	j := w.start(into[struct{ Note string }](v))
 	j.shows(v, "SELECT 'é'")
 	w.exec(`UPDATE t SET note = E'\xe9'`)
-	j.fails("0xe9", "correct the value", "FollowConfig.Slot")
+	j.says("correct the value, and the copy goes on")
+	w.exec("UPDATE t SET note = 'e'")
+	j.shows(v, "SELECT 'e'")
 }
 
 // The job's own writes are in the log that it reads. The target gets a column and a foreign key while it runs.

@@ -132,7 +132,7 @@ func TestFollowTotalIsConstantUnderKills(t *testing.T) {
 // The sink writes each value once, so its table shows what the source has lost or repeated.
 func TestFollowChangesComeOnceUnderKills(t *testing.T) {
 	suite.System(t)
-	w := newWorld(t, `CREATE TABLE t (id int PRIMARY KEY, n int NOT NULL); INSERT INTO t SELECT i, 0 FROM generate_series(1, 10000) i;
+	w := newestWorld(t, `CREATE TABLE t (id int PRIMARY KEY, n int NOT NULL); INSERT INTO t SELECT i, 0 FROM generate_series(1, 10000) i;
 		CREATE TABLE got (place serial, op text, id int, n int);`+publish)
 	type got struct {
 		Op    string

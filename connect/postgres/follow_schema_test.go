@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/askback/askback"
 	"github.com/askback/askback/connect/postgres"
 	"github.com/askback/askback/internal/testkit/pgtest"
 	"github.com/askback/askback/internal/testkit/suite"
@@ -175,23 +174,6 @@ func TestFollowTypes(t *testing.T) {
 	j.until(func() string { return strings.TrimPrefix(v.String()+".", want+".") })
 	w.exec(fmt.Sprintf(insert, 2))
 	j.until(func() string { return strings.TrimPrefix(v.String()+".", want+" again.") })
-}
-
-func TestFollowNullInPlainField(t *testing.T) {
-	suite.System(t)
-	w, v := newWorld(t, pairs+publish+"ALTER TABLE t ALTER n DROP NOT NULL"), newView()
-	j := w.start(into[pair](v))
-	j.shows(v, pairsText)
-	w.exec("UPDATE t SET n = NULL WHERE id = 2")
-	j.fails(`table t, row (2): column "n"`, "it is NULL: make the field a pointer", "--drop-state t")
-	type mended struct {
-		ID int64
-		N  *int64
-	}
-	v = newView()
-	w.start(func(db *postgres.Database) {
-		watch(v, "mended", postgres.Table[mended](db, "t"), asJSON)
-	}, askback.WithDropState("view"), askback.WithDropState("t")).shows(v, `VALUES ('{"ID":1,"N":10}'), ('{"ID":2,"N":null}')`)
 }
 
 func TestFollowChanges(t *testing.T) {

@@ -88,29 +88,6 @@ func TestFollowBackpressure(t *testing.T) {
 	j.until(func() string { return differs(fmt.Sprint(got.Load()), "20000") })
 }
 
-func TestFollowLostSlot(t *testing.T) {
-	suite.System(t)
-	for name, c := range map[string]struct{ lose, want string }{
-		"dropped":     {"SELECT pg_drop_replication_slot('" + slotName + "')", "no replication slot " + slotName},
-		"invalidated": {"SELECT pg_logical_emit_message(true, 'x', repeat('x', 5000000)); SELECT pg_switch_wal(); CHECKPOINT", "max_slot_wal_keep_size"},
-		"publication": {"DROP PUBLICATION askback;" + publish, "publication askback is not the one"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			w, v := newWorld(t, pairs+publish, "max_slot_wal_keep_size=2MB"), newView()
-			j := w.start(into[pair](v))
-			j.shows(v, pairsText)
-			j.stop()
-			for w.ask("SELECT bool_or(active) FROM pg_replication_slots") != "false" {
-				time.Sleep(time.Millisecond)
-			}
-			w.exec("DELETE FROM t WHERE id = 1", c.lose)
-			w.start(into[pair](v)).fails(c.want, "set FollowConfig.Slot to a new name")
-			w.config.Slot = "second"
-			w.start(into[pair](v)).shows(v, pairsText)
-		})
-	}
-}
-
 func TestFollowSavepointBehindTheSlot(t *testing.T) {
 	suite.System(t)
 	w, v, then := newWorld(t, pairs+publish), newView(), newView()

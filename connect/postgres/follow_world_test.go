@@ -92,8 +92,12 @@ type job struct {
 }
 
 func (w *world) start(declare func(*postgres.Database), options ...askback.Option) *job {
+	return w.startAll(func(_ *stream.Topology, db *postgres.Database) { declare(db) }, options...)
+}
+
+func (w *world) startAll(declare func(*stream.Topology, *postgres.Database), options ...askback.Option) *job {
 	top, drain := stream.New("job"), make(chan struct{})
-	declare(postgres.Follow(top, "db", w.config))
+	declare(top, postgres.Follow(top, "db", w.config))
 	ctx, cancel := context.WithCancel(context.Background())
 	j := &job{world: w, drain: sync.OnceFunc(func() { close(drain) }), done: make(chan struct{})}
 	j.kill = func() { cancel(); <-j.done }

@@ -17,7 +17,13 @@ type server struct {
 	End                       lsn
 	Publication               uint32 // 0: there is none
 	Publishes, ViaRoot, Room  bool
+	Database                  uint32
+	Generated                 bool     // the publication has generated columns
+	Wide                      bool     // it has all tables, or those of a schema
+	Tables                    []uint32 // those that it names
 }
+
+func (s *server) major() int { return s.Version / 10000 }
 
 const serverQuery = `SELECT current_setting('server_version_num')::int AS version, current_setting('wal_level') AS level, current_setting('search_path') AS path, quote_ident(current_user) AS role,
 	(SELECT system_identifier::text FROM pg_control_system()) AS system, pg_is_in_recovery() AS standby, current_setting('synchronous_standby_names') AS synchronous,
@@ -25,6 +31,10 @@ const serverQuery = `SELECT current_setting('server_version_num')::int AS versio
 		FROM pg_roles WHERE rolname = current_user) AS replicates,
 	CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_flush_lsn() - '0/0' END AS end,
 	p.oid::bigint AS publication, pubinsert AND pubupdate AND pubdelete AND pubtruncate AS publishes, pubviaroot AS viaroot,
+	(SELECT oid::bigint FROM pg_database WHERE datname = current_database()) AS database,
+	to_jsonb(p) ->> 'pubgencols' = 's' AS generated,
+	puballtables OR EXISTS (SELECT FROM pg_publication_namespace WHERE pnpubid = p.oid) AS wide,
+	ARRAY(SELECT prrelid::bigint FROM pg_publication_rel WHERE prpubid = p.oid) AS tables,
 	(SELECT count(*) FROM pg_replication_slots) < current_setting('max_replication_slots')::int AS room
 FROM (SELECT) one LEFT JOIN pg_publication p ON pubname = $1`
 
@@ -37,36 +47,59 @@ type relation struct {
 	Deferrable, Partition bool
 	Unseen                string // a schema with the operators of its key that is not in the search_path
 	Published, Filtered   bool
-	Membership            string // differs when the table has left the publication and come back
-	Listed                bool   // the publication names it
-	Key                   []string
+	Membership            string   // differs when the table has left the publication and come back
+	Listed                bool     // the publication names it
+	Covered               bool     // the publication has all tables, or its schema
+	Shared                bool     // some publication has a row filter or a list of columns for it, or for a table above or below
+	Key                   []string // the columns of the index that is its replica identity, or else of its primary key
+	Primary               bool     // they are those of the primary key
 	Columns               []column
 	Parts                 []part // the table, and all below it
 	Types, TypeRelations  []uint32
 }
 
 type column struct {
-	Name, Type, Version       string
-	Inner                     string // the labels and attributes of its types
-	Cast                      string // what it needs to be compared with a parameter
-	Number                    int
-	Base                      uint32 // below all domains; of an array that of its elements
-	Array, Textual            bool
-	Generated, Readable, Sent bool
+	Name, Type, Version string
+	Inner               string // the labels and attributes of its types
+	Cast                string // what it needs to be compared with a parameter
+	Number              int
+	Base                uint32 // below all domains; of an array that of its elements
+	Array, Textual      bool
+	Readable, Sent      bool
+	Generated           string  // "s": stored, "v": virtual
+	Declared, Collation uint32  // Declared is its own type
+	Labels              []label // if Base is an enum
 }
 
 type part struct {
 	OID, File                    uint32
 	Name, Kind, Identity, Attach string
 	Logged                       bool
+	Key                          []string // the columns of the index that identifies its rows in the log, by their names
+	Stored, Virtual              bool     // it has such generated columns
+	Age                          int32    // of Attach
+	Harmless                     bool     // it has never been truncated or rewritten, and is empty or has been a partition from its creation on
 }
 
-// relationQuery describes table $1 in publication $2. An identity by the primary key's index counts as the default.
+// relationQuery describes table $1 in publication $2.
+//
+// A partition has been one from its creation on if it inherits a column whose row in the catalog was written
+// by the same command as that of its ctid. Attaching and detaching write the rows of all columns anew.
 const relationQuery = `WITH RECURSIVE root AS (SELECT * FROM pg_class WHERE oid = to_regclass($1)),
-tree (id, attach) AS (SELECT oid, '' FROM root UNION ALL SELECT inhrelid, i.xmin::text FROM tree JOIN pg_inherits i ON inhparent = id),
+tree (id, attach, age) AS (SELECT oid, '', 0 FROM root
+	UNION ALL SELECT inhrelid, i.xmin::text, age(i.xmin) FROM tree JOIN pg_inherits i ON inhparent = id),
 above (id) AS (SELECT oid FROM root UNION SELECT inhparent FROM above JOIN pg_inherits ON inhrelid = id),
 parts AS (SELECT c.oid::bigint, relfilenode::bigint AS file, c.oid::regclass::text AS name, relkind AS kind, attach, relpersistence = 'p' AS logged,
-	CASE WHEN relreplident = 'i' AND EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary AND indisreplident) THEN 'd' ELSE relreplident::text END AS identity
+	relreplident AS identity, age,
+	ARRAY(SELECT attname FROM pg_index, unnest(indkey) WITH ORDINALITY k (number, place), pg_attribute
+		WHERE indrelid = c.oid AND (indisreplident OR indisprimary AND relreplident = 'd')
+		AND attrelid = c.oid AND attnum = number AND place <= indnkeyatts ORDER BY attname) AS key,
+	EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attgenerated = 's' AND NOT attisdropped) AS stored,
+	EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attgenerated = 'v' AND NOT attisdropped) AS virtual,
+	CASE WHEN attach = '' OR relfilenode NOT IN (0, c.oid) THEN false
+		WHEN EXISTS (SELECT FROM pg_attribute a, pg_attribute ctid WHERE a.attrelid = c.oid AND ctid.attrelid = c.oid
+			AND ctid.attnum = -1 AND NOT a.attislocal AND a.xmin = ctid.xmin AND a.cmin = ctid.cmin) THEN true
+		ELSE relkind = 'r' AND pg_relation_size(c.oid) = 0 END AS harmless
 	FROM tree JOIN pg_class c ON c.oid = id),
 attributes AS (SELECT a.xmin::text AS version, a.* FROM pg_attribute a JOIN root ON attrelid = root.oid WHERE attnum > 0 AND NOT attisdropped),
 types (number, id, list, nested) AS (SELECT attnum, atttypid, false, false FROM attributes UNION
@@ -74,7 +107,7 @@ types (number, id, list, nested) AS (SELECT attnum, atttypid, false, false FROM 
 	LATERAL (SELECT typbasetype WHERE typtype = 'd' UNION ALL SELECT typelem WHERE typtype <> 'd' AND typcategory = 'A'
 		UNION ALL SELECT atttypid FROM pg_attribute WHERE attrelid = typrelid AND attnum > 0) b (below)),
 sent AS (SELECT t.* FROM pg_publication_tables t, root WHERE pubname = $2 AND tablename = relname AND schemaname = (SELECT nspname FROM pg_namespace WHERE oid = relnamespace)),
-publication AS (SELECT oid, xmin FROM pg_publication WHERE pubname = $2)
+publication AS (SELECT oid, xmin, puballtables FROM pg_publication WHERE pubname = $2)
 SELECT root.oid::bigint, relfilenode::bigint AS file, root.oid::regclass::text AS name, relnamespace::regnamespace::text AS schema, relkind AS kind,
 	(SELECT identity FROM parts WHERE oid = root.oid::bigint), has_schema_privilege(relnamespace, 'USAGE') AS usable, row_security_active(root.oid) AS secured,
 	NOT indimmediate AS deferrable, EXISTS (SELECT FROM sent) AS published, EXISTS (SELECT FROM sent WHERE rowfilter IS NOT NULL) AS filtered,
@@ -84,9 +117,16 @@ SELECT root.oid::bigint, relfilenode::bigint AS file, root.oid::regclass::text A
 			WHERE pnpubid = p.oid AND classid = 'pg_class'::regclass AND objid IN (TABLE above))) FROM publication p) AS membership,
 	relispartition AS partition, (SELECT min(opcnamespace::regnamespace::text) FROM pg_opclass WHERE oid = ANY (indclass) AND NOT pg_opclass_is_visible(oid)) AS unseen,
 	EXISTS (SELECT FROM pg_publication_rel, publication p WHERE prpubid = p.oid AND prrelid = root.oid) AS listed,
+	EXISTS (SELECT FROM publication p LEFT JOIN pg_publication_namespace ON pnpubid = p.oid
+		WHERE puballtables OR pnnspid = relnamespace) AS covered, indisprimary AS primary,
+	EXISTS (SELECT FROM pg_publication_rel WHERE prrelid IN (TABLE above UNION SELECT id FROM tree)
+		AND (prqual IS NOT NULL OR prattrs IS NOT NULL)) AS shared,
 	ARRAY(SELECT attname FROM unnest(indkey) WITH ORDINALITY k (number, place) JOIN attributes ON attnum = number WHERE place <= indnkeyatts ORDER BY place) AS key,
 	(SELECT json_agg(c) FROM (SELECT attname AS name, concat_ws(' ', atttypid, atttypmod, attcollation) AS type, version, attnum AS number, id::bigint AS base, list AS array,
-		typcategory = 'S' AS textual, attgenerated <> '' AS generated, has_column_privilege(root.oid, attnum, 'SELECT') AS readable,
+		typcategory = 'S' AS textual, attgenerated AS generated, has_column_privilege(root.oid, attnum, 'SELECT') AS readable,
+		atttypid::bigint AS declared, attcollation::bigint AS collation,
+		(SELECT json_agg(l) FROM (SELECT oid::bigint, enumlabel AS text, xmin::text::bigint AS xid, age(xmin)
+			FROM pg_enum WHERE enumtypid = id) l) AS labels,
 		CASE WHEN NOT list AND (typtype = 'c' OR typtype = 'e' AND id <> atttypid) THEN '::' || id::regtype END AS cast,
 		EXISTS (SELECT FROM sent WHERE attname = ANY (attnames)) AS sent,
 		(SELECT string_agg(word, ' ' ORDER BY word) FROM types u JOIN pg_type y ON y.oid = u.id, LATERAL (SELECT concat(e.oid, enumlabel) FROM pg_enum e WHERE enumtypid = u.id
@@ -95,7 +135,8 @@ SELECT root.oid::bigint, relfilenode::bigint AS file, root.oid::regclass::text A
 	(SELECT json_agg(parts ORDER BY oid) FROM parts) AS parts,
 	ARRAY(SELECT id::bigint FROM types JOIN pg_type t ON t.oid = id WHERE typtype = 'e') AS types,
 	ARRAY(SELECT typrelid::bigint FROM types JOIN pg_type t ON t.oid = id WHERE typtype = 'c') AS typerelations
-FROM root LEFT JOIN pg_index ON indrelid = root.oid AND indisprimary`
+FROM root LEFT JOIN pg_index ON indexrelid = (SELECT indexrelid FROM pg_index
+	WHERE indrelid = root.oid AND (indisprimary OR indisreplident) ORDER BY indisreplident DESC LIMIT 1)`
 
 // probeQuery has another result whenever relationQuery may have, and is cheap. Its lists are of
 // tables with their partitions, of relations with columns that count, and of enums. Last come the tables that the names mean now.
@@ -103,6 +144,7 @@ const probeQuery = `SELECT concat_ws(' ', (SELECT sum(xmin::text::bigint) FROM p
 	(SELECT sum(xmin::text::bigint) FROM pg_inherits WHERE inhparent = ANY ('%[1]s')),
 	(SELECT sum(xmin::text::bigint) FROM pg_attribute WHERE attrelid = ANY ('%[2]s') AND attnum > 0),
 	(SELECT sum(indexrelid::bigint) FROM pg_index WHERE indrelid = ANY ('%[2]s') AND indisprimary),
+	(SELECT sum(indexrelid::bigint) FROM pg_index WHERE indrelid = ANY ('%[1]s') AND indisreplident),
 	(SELECT sum(xmin::text::bigint) FROM pg_enum WHERE enumtypid = ANY ('%[3]s')),
 	(SELECT sum(xmin::text::bigint) FROM pg_publication), (SELECT sum(oid::bigint) FROM pg_publication_namespace),
 	(SELECT sum(oid::bigint) FROM pg_publication_rel)%[4]s)`
@@ -135,6 +177,7 @@ type source struct {
 	read     []string // the columns of its fields, and then the rest of the key
 	keys     []int    // where read has the key
 	decoders []decoder
+	enums    map[string]enum // by column; a stream has none
 	rows     slab
 }
 
@@ -144,7 +187,8 @@ func (r *reader) describe(ctx context.Context) (tables []*source, err error) {
 	if err := r.db.get(ctx, &r.server, serverQuery, r.Publication); err != nil {
 		return nil, err
 	}
-	s, l := &r.server, new(lacks)
+	s := &r.server
+	l := &advice{Config: r.Config, server: s}
 	switch {
 	case s.Version < 150000:
 		return nil, refuse("the server has version %d: the source needs PostgreSQL 15 or later", s.Version/10000)
@@ -154,7 +198,6 @@ func (r *reader) describe(ctx context.Context) (tables []*source, err error) {
 	l.need(s.Level == "logical", "ALTER SYSTEM SET wal_level = logical; -- and restart the server")
 	l.need(s.Replicates, "ALTER ROLE %s REPLICATION;", s.Role)
 	l.need(s.Room || r.at.Plan != nil, "-- All replication slots are taken: drop one, or raise max_replication_slots and restart the server.")
-	var unpublished []string
 	for i := range r.Targets {
 		t := &source{Target: &r.Targets[i], index: i, rows: slab{of: r.Targets[i].Type}}
 		if err := r.db.get(ctx, &t.relation, relationQuery, t.Table, r.Publication); sqlState(err) == "42501" {
@@ -166,60 +209,27 @@ func (r *reader) describe(ctx context.Context) (tables []*source, err error) {
 		if !l.need(t.Kind == "r" || t.Kind == "p", "-- There is no table %s: create it, or correct its name.", t.Table) {
 			continue
 		}
-		if keyed := t.check(l, r.Config, s); keyed && !t.Published && !slices.Contains(unpublished, t.Name) && (t.Kind == "r" || s.ViaRoot || !t.Listed) {
-			unpublished = append(unpublished, t.Name)
-		}
+		t.findColumns()
+		l.check(t)
 		tables = append(tables, t)
 	}
-	// These come last: to publish a table without a key breaks its updates.
-	name, names := quote(r.Publication), strings.Join(unpublished, ", ")
-	if s.Publication == 0 {
-		l.need(names == "", "CREATE PUBLICATION %s FOR TABLE %s WITH (publish_via_partition_root = true);", name, names)
-	} else {
-		l.need(s.Publishes, "ALTER PUBLICATION %s SET (publish = 'insert, update, delete, truncate'); -- all its tables need a primary key then", name)
-		l.need(names == "", "ALTER PUBLICATION %s ADD TABLE %s;", name, names)
+	l.checkPublication()
+	script := strings.Join(l.lacks, "\n")
+	switch {
+	case script == "":
+		r.wasReady = true
+		return tables, nil
+	case r.wasReady && !r.streams(): // a migration may be halfway
+		return nil, fmt.Errorf("the database cannot be followed any more. The source waits for this:\n%s", script)
 	}
-	if len(*l) > 0 {
-		return nil, refuse("the database is not ready to be followed. Have an administrator do this, and start again:\n%s", strings.Join(*l, "\n"))
-	}
-	return tables, nil
+	return nil, refuse("the database is not ready to be followed. Have an administrator do this, and start again:\n%s", script)
 }
 
-// lacks are lines of SQL.
-type lacks []string
-
-func (l *lacks) need(has bool, format string, args ...any) bool {
-	if line := fmt.Sprintf(format, args...); !has && !slices.Contains(*l, line) {
-		*l = append(*l, line)
-	}
-	return has
-}
-
-// check notes what the table lacks, and finds its columns and their decoders. It reports whether
-// the SQL so far gives all its rows an identity.
-func (t *source) check(l *lacks, c *Config, s *server) (keyed bool) {
-	copies, publication := !t.Stream || !c.NoCopy, quote(c.Publication)
-	keyed = l.need(len(t.Key) > 0 || !copies, "ALTER TABLE %s ADD PRIMARY KEY (...); -- name its columns", t.Name)
-	keyed = l.need(!t.Deferrable, "-- The primary key of %s is deferrable, so two rows can have one key: replace it by one that is not.", t.Name) && keyed
-	l.need(t.Usable || !copies, "GRANT USAGE ON SCHEMA %s TO %s;", t.Schema, s.Role)
-	l.need(!t.Secured || !copies, "ALTER ROLE %s BYPASSRLS; -- row-level security would hide rows of %s from the copy", s.Role, t.Name)
-	keyed = l.need(t.Kind == "p" || len(t.Parts) == 1, "-- Other tables inherit from %s, which the source cannot follow: use partitions.", t.Name) && keyed
-	// Else the copy would sort a citext by its own order, and go on from a chunk by that of text.
-	l.need(t.Unseen == "" || !copies, "GRANT USAGE ON SCHEMA %[1]s TO %[2]s; ALTER ROLE %[2]s SET search_path = %[3]s, %[1]s; -- to compare keys; also in the connection string, if it has a search_path",
-		t.Unseen, s.Role, s.Path)
-	l.need(t.Published || !t.Partition || !s.ViaRoot, "-- %s is a partition. If the publication has a table above it, follow that one instead.", t.Name)
-	l.need(t.Kind == "r" || s.ViaRoot || s.Publication == 0, "ALTER PUBLICATION %s SET (publish_via_partition_root = true);", publication)
-	identity := "DEFAULT"
-	if t.Identity == "f" || len(t.Key) == 0 && !copies {
-		identity = "FULL"
-	}
-	for _, p := range t.Parts {
-		l.need(p.Kind != "f", "-- Partition %s is a foreign table, whose changes are in no log: detach it.", p.Name)
-		l.need(p.Logged, "ALTER TABLE %s SET LOGGED;", p.Name)
-		l.need(p.Identity == strings.ToLower(identity[:1]) || p.Kind == "f", "ALTER TABLE %s REPLICA IDENTITY %s;", p.Name, identity)
-	}
+// findColumns finds those that the target reads, and their decoders.
+func (t *source) findColumns() {
 	for _, f := range t.Fields {
 		t.read = append(t.read, f.Column)
+		t.decoders = append(t.decoders, newDecoder(f.Type, t.column(f.Column)))
 	}
 	for _, key := range t.Key {
 		if !slices.Contains(t.read, key) {
@@ -227,21 +237,12 @@ func (t *source) check(l *lacks, c *Config, s *server) (keyed bool) {
 		}
 		t.keys = append(t.keys, slices.Index(t.read, key))
 	}
-	whole := !t.Filtered
-	for i, name := range t.read {
-		col := t.column(name)
-		if col.Name == "" {
-			l.need(false, "-- Table %s has no column %q for field %s of %v: add it, or give the field a tag `db:\"name\"` or `db:\"-\"`.", t.Name, name, t.Fields[i].Name, t.Type)
-			continue
-		}
-		l.need(!col.Generated, "-- Column %q of %s is generated, and the log does not have it: leave it out of %v and of the primary key.", name, t.Name, t.Type)
-		l.need(col.Readable || !copies, "GRANT SELECT ON %s TO %s;", t.Name, s.Role)
-		if whole = whole && (col.Sent || col.Generated); i < len(t.Fields) {
-			t.decoders = append(t.decoders, newDecoder(t.Fields[i].Type, col))
+	t.enums = map[string]enum{}
+	for _, c := range t.readColumns() {
+		if c.Labels != nil && !t.Stream {
+			t.enums[c.Name] = enumOf(c)
 		}
 	}
-	l.need(whole || !t.Published, "ALTER PUBLICATION %[1]s DROP TABLE %[2]s; ALTER PUBLICATION %[1]s ADD TABLE %[2]s; -- without a row filter or a list of columns", publication, t.Name)
-	return keyed
 }
 
 func (t *relation) column(name string) column {
@@ -251,29 +252,6 @@ func (t *relation) column(name string) column {
 	return column{}
 }
 
-// mark returns what the rows of the table depend on, beside its log. For a stream that is only whether the log has gaps.
-func (t *source) mark() mark {
-	shape, versions := []any{t.OID, t.Membership}, []any{}
-	if t.Stream {
-		for _, name := range t.Key {
-			versions = append(versions, t.column(name).Number, t.column(name).Type)
-		}
-		return mark{Step: t.id(), Shape: checksum(shape...), Columns: checksum(versions...)}
-	}
-	shape = append(shape, t.Key)
-	for _, name := range slices.Sorted(slices.Values(t.read)) {
-		c := t.column(name)
-		shape, versions = append(shape, name, c.Number, c.Type, c.Inner), append(versions, c.Version)
-	}
-	for _, f := range t.Fields {
-		shape = append(shape, f.Column, f.Name, typeText(f.Type, 0))
-	}
-	// The log does not tell of a truncated partition, nor of a time in which a table was unlogged.
-	// A table that its publication names cannot be that.
-	if t.Kind == "p" || !t.Listed {
-		for _, p := range t.Parts {
-			shape = append(shape, p.OID, p.File, p.Attach)
-		}
-	}
-	return mark{Step: t.id(), Shape: checksum(shape...), Columns: checksum(versions...), File: t.File}
+func (t *relation) hasPart(oid uint32) bool {
+	return slices.ContainsFunc(t.Parts, func(p part) bool { return p.OID == oid })
 }

@@ -5,12 +5,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
 	"unsafe"
 
 	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/internal/base/withhold"
 )
 
 const (
@@ -102,11 +104,12 @@ func (r *reader) copyChunk(ctx context.Context, t *source) error {
 		e := Event{Op: Copy, target: int32(t.index), Key: r.keyArena.key(values, t.keys), Row: t.rows.new()}
 		for i := 0; i < len(t.Fields) && failed == nil; i++ {
 			size += len(values[i])
-			failed = t.decode(e.Row, i, values[i], e.Key)
+			failed = t.decode(&e, e.Row, i, values[i])
 		}
 		if r.cursor = e.Key; len(e.Key) <= maxCursor {
 			r.at.After = e.Key
 		}
+		r.fill(t)
 		r.emit(e)
 		rows++
 	}
@@ -118,6 +121,8 @@ func (r *reader) copyChunk(ctx context.Context, t *source) error {
 	case r.at.Plan.Marks[t.index].Stage != copying: // the table has changed meanwhile
 		r.queue = r.queue[:0]
 		return nil
+	case untranslatable(err) && !t.Stream:
+		return fmt.Errorf("table %s has text that is no Unicode: %w: correct the value, and the copy goes on", t.Name, err)
 	case untranslatable(err):
 		return refuse("table %s has text that is no Unicode: %w: correct the value", t.Name, err)
 	case err != nil || failed != nil:
@@ -143,7 +148,7 @@ func (r *reader) fetch(ctx context.Context, t *source, e *Event) error {
 	}
 	for i, f := range t.Fields {
 		if len(result.Rows) > 0 && slices.Contains(e.Missing, f.Name) {
-			if err := t.decode(e.Row, i, result.Rows[0][i], e.Key); err != nil {
+			if err := t.decode(e, e.Row, i, result.Rows[0][i]); err != nil {
 				return err
 			}
 		}
@@ -167,20 +172,28 @@ func (r *reader) flush(ctx context.Context) error {
 	return nil
 }
 
-// decode sets a field of a row.
-func (t *source) decode(row unsafe.Pointer, field int, text, key []byte) error {
+// decode sets a field of one of an event's rows.
+func (t *source) decode(e *Event, row unsafe.Pointer, field int, text []byte) error {
 	f := &t.Fields[field]
-	err := t.decoders[field](unsafe.Add(row, f.Offset), text)
+	to := unsafe.Add(row, f.Offset)
+	err := t.decoders[field](to, text)
 	if err == nil {
 		return nil
 	}
+	reflect.NewAt(f.Type, to).Elem().SetZero()
 	remedy := "give the field a type that takes it"
 	if text == nil {
 		remedy = "make the field a pointer or an sql.Null"
 	}
 	if !t.Stream {
-		remedy += ", and start with --drop-state " + t.Step + " to copy the table again. Or correct the row, and set FollowConfig.Slot to a new name"
+		remedy = "correct the row, or " + remedy
 	}
-	return refuse("table %s, row (%.200s): column %q does not fit field %s of %v, which is %v: %.200v: %s",
-		t.Name, bytes.ReplaceAll(bytes.TrimSuffix(key, []byte{0}), []byte{0}, []byte(", ")), f.Column, f.Name, t.Type, f.Type, err, remedy)
+	key := bytes.ReplaceAll(bytes.TrimSuffix(e.Key, []byte{0}), []byte{0}, []byte(", "))
+	err = fmt.Errorf("table %s: column %q does not fit field %s of %v, which is %v: %s: %s with key (%.200s): %.200v",
+		t.Name, f.Column, f.Name, t.Type, f.Type, remedy, withhold.AtTuple, key, err)
+	if t.Stream { // it must not leave a change out
+		return refuse("%w", err)
+	}
+	e.Failed = &Failure{f.Name, fmt.Errorf("postgres: %w", err), e.Failed}
+	return nil
 }

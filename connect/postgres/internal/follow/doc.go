@@ -2,7 +2,11 @@
 //
 //	input.go    the source: one partition, its lag, and what may be confirmed
 //	slot.go     creates the slot, and takes it from earlier incarnations
-//	catalog.go  what the database lacks, and what each table looks like
+//	renew.go    begins anew when the slot cannot give the changes since the position
+//	catalog.go  what each table looks like
+//	advice.go   what the database lacks, as SQL
+//	mark.go     whether the rows that were copied are still those of the table
+//	labels.go   whether a label of an enum in the log still has that name
 //	reader.go   decides what is copied, and where rounds end
 //	copy.go     reads rows by SQL
 //	log.go      turns the messages of pgoutput into events

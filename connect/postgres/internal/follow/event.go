@@ -45,9 +45,17 @@ type Event struct {
 	Key, OldKey []byte         // the texts of the key's columns, each ended by a zero; OldKey only if it differs
 	Row, Old    unsafe.Pointer `json:"-"` // of the target's type; each may be nil
 	Missing     []string       // fields of Row that the log does not have
+	Failed      *Failure       `json:"-"` // the fields of Row that are zero because their values do not fit; never for a stream
 	LSN         uint64         // of the commit
 	micros      int64          // its time since 1970
 	next        *Event
+}
+
+// A Failure is one of a list of fields that could not be decoded.
+type Failure struct {
+	Field string
+	Why   error
+	Next  *Failure
 }
 
 // For returns the change for a target, or nil.

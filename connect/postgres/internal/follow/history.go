@@ -19,6 +19,27 @@ func (r *reader) stamp(ctx context.Context) error {
 	return nil
 }
 
+// checkHistory returns a gap unless the server has all that was read.
+func (r *reader) checkHistory(ctx context.Context, confirmed lsn) error {
+	if r.at.LSN > r.server.End && r.at.Rows == 0 {
+		r.rewind(r.server.End)
+	}
+	same, err := r.sameHistory(ctx, confirmed)
+	if err != nil || same {
+		return err
+	}
+	return r.doubt(ctx, "the server lacks log that was read from slot "+r.at.Plan.Slot+
+		": it was put back to an earlier state, or is a standby that had not got all")
+}
+
+// rewind goes back over log that had no change for us, and in whose place a promoted standby has other log.
+func (r *reader) rewind(to lsn) {
+	p := r.edit()
+	p.Era++
+	p.Shift += int64(r.at.LSN - to)
+	r.at.LSN, r.at.In = to, 0
+}
+
 // sameHistory reports whether the server has the log that the position comes from. One whose files
 // were put back keeps its identifier, its timeline and the slot, and soon has a longer log. But its
 // slot is from before the histories part, so we read from there to the position, confirm nothing,
@@ -51,6 +72,11 @@ func (r *reader) sameHistory(ctx context.Context, confirmed lsn) (bool, error) {
 		case m[25] == 'M' && len(m) >= 35:
 			stamped = stamped || lsn(binary.BigEndian.Uint64(m[27:])) == r.at.Until
 		case strings.IndexByte("IUDT", m[25]) >= 0 && running.LSN < unread:
+			if running.LSN > r.at.Last.LSN { // the histories have parted, and this one is news
+				r.rewind(running.LSN)
+				reached = end
+				continue
+			}
 			last, reached = running, running.LSN+1
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"sync/atomic"
+	"time"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect"
@@ -33,6 +34,12 @@ type input struct {
 
 	monitor  session // of List
 	listings int
+
+	// One reader leaves these to the next.
+	wasReady     bool      // the database has had all that the source needs
+	caughtUp     bool      // a round has ended, so the log was read up to where it was at the start
+	renewsAt     time.Time // when the last renewal has begun, or begins
+	renewalPause time.Duration
 
 	unstored atomic.Pointer[plan]     // one that names a new slot, until a snapshot has it
 	released atomic.Pointer[Position] // the slot may be confirmed up to it
@@ -101,7 +108,7 @@ func (in *input) Open(ctx context.Context, _ string, at Position) (connect.Reade
 }
 
 func (in *input) Report(_ context.Context, at map[string]Position) error {
-	if stored, p := at[partition].Plan, in.unstored.Load(); stored != nil && p != nil && stored.Owner == p.Owner {
+	if stored, p := at[partition].Plan, in.unstored.Load(); stored != nil && p != nil && stored.sameEra(p) {
 		in.unstored.CompareAndSwap(p, nil)
 	}
 	return nil
@@ -112,6 +119,21 @@ func (in *input) Release(_ context.Context, at map[string]Position) error {
 		in.released.Store(&p)
 	}
 	return nil
+}
+
+// Refill implements source.Refiller: a table whose stored rows were dropped is copied again.
+func (in *input) Refill(at any, lost func(step string) bool) {
+	p := at.(*Position).Plan
+	if p == nil {
+		return
+	}
+	for _, t := range in.Targets {
+		for i := range p.Marks {
+			if !t.Stream && p.Marks[i].Step == t.id() && lost(t.Step) {
+				p.Marks[i].Stage = due
+			}
+		}
+	}
 }
 
 func (in *input) Close() error {

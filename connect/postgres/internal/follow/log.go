@@ -14,9 +14,10 @@ import (
 
 // A log is the part of a reader that reads the slot. It begins anew with each connection.
 type log struct {
-	wire     *wire
-	block    []byte // what is left of it
-	bindings map[uint32][]binding
+	wire      *wire
+	block     []byte // what is left of it
+	bindings  map[uint32][]binding
+	described uint32 // the table that the server has described since the last change; 0: none
 
 	// The running transaction.
 	commit commit // zero: there is none
@@ -36,8 +37,15 @@ type binding struct {
 	fields   []int  // -1: they lack it
 	identity []bool // by field: the old row of a change has it
 	key      []int
+	labelled []labelled
 	whole    bool // they have all, and the key identifies them
 	keyed    bool // it does
+}
+
+// A labelled is a column of an enum, and its place in the rows of the log.
+type labelled struct {
+	name string
+	at   int
 }
 
 // A tuple has the texts of a row's columns: nil for NULL, or unchanged.
@@ -67,7 +75,7 @@ func (r *reader) dial(ctx context.Context) error {
 		return err
 	}
 	r.log = log{bindings: map[uint32][]binding{}, wire: newWire(conn, func() lsn {
-		if at := r.released.Load(); at != nil && at.Plan.Owner == p.Owner && at.LSN >= s.Confirmed {
+		if at := r.released.Load(); at != nil && at.Plan.sameEra(p) && at.LSN >= s.Confirmed {
 			return at.LSN
 		}
 		return 0
@@ -77,7 +85,8 @@ func (r *reader) dial(ctx context.Context) error {
 
 // stream returns a connection that sends the slot's transactions from a place on.
 func (r *reader) stream(ctx context.Context, from lsn, options ...string) (session, error) {
-	if _, err := r.freeSlot(ctx); err != nil {
+	s, err := r.freeSlot(ctx)
+	if err != nil {
 		return session{}, err
 	}
 	conn, err := r.connectAs(ctx, true)
@@ -85,6 +94,13 @@ func (r *reader) stream(ctx context.Context, from lsn, options ...string) (sessi
 		return conn, err
 	}
 	r.cutting(r.db, conn)
+	if s.Unsynced {
+		err := conn.Exec(ctx, "ALTER_REPLICATION_SLOT "+quote(r.at.Plan.Slot)+" (FAILOVER true)").Close()
+		if err != nil {
+			conn.close()
+			return conn, err
+		}
+	}
 	options = append(options, "proto_version '1'", "publication_names "+literal(quote(r.Publication)))
 	if err = pglogrepl.StartReplication(ctx, conn.PgConn, quote(r.at.Plan.Slot), from, pglogrepl.StartReplicationOptions{Mode: pglogrepl.LogicalReplication, PluginArgs: options}); err != nil {
 		conn.close()
@@ -134,9 +150,9 @@ func (r *reader) next() ([]byte, error) {
 			return nil, nil
 		}
 		if !open && sqlState(r.wire.err) == "42704" { // the publication had another name then
-			return nil, r.anew("the slot cannot be read: %v", r.wire.err)
+			return nil, gapf("the slot cannot be read: %v", r.wire.err)
 		} else if !open && untranslatable(r.wire.err) {
-			return nil, r.anew("a published table has text that is no Unicode: %v: correct the value", r.wire.err)
+			return nil, gapf("the log has text that is no Unicode: %v: correct the value if a table still has it", r.wire.err)
 		} else if !open {
 			return nil, r.wire.err
 		}
@@ -180,8 +196,11 @@ func (r *reader) apply(ctx context.Context, kind byte, m []byte, sent int64) err
 		if err := rel.Decode(m); err != nil {
 			return err
 		}
+		r.described = rel.RelationID
 		return r.bind(ctx, &rel)
 	case 'I', 'U', 'D', 'T':
+		described := r.described
+		r.described = 0
 		if r.seen++; r.seen <= r.at.Rows {
 			return nil
 		}
@@ -189,7 +208,7 @@ func (r *reader) apply(ctx context.Context, kind byte, m []byte, sent int64) err
 			r.truncate(m)
 			return nil
 		}
-		return r.change(ctx, kind, m)
+		return r.change(ctx, kind, m, described)
 	}
 	return nil
 }
@@ -225,6 +244,10 @@ func (r *reader) bind(ctx context.Context, rel *pglogrepl.RelationMessage) error
 				b.key = append(b.key, at)
 			}
 		}
+		for name := range t.enums {
+			at, _ := find(name)
+			b.labelled = append(b.labelled, labelled{name, at})
+		}
 		all = append(all, b)
 	}
 	r.bindings[rel.RelationID] = all
@@ -238,6 +261,9 @@ func (r *reader) wants(t *source) bool { return r.commit.LSN >= r.at.Plan.Marks[
 func (r *reader) add(all *Event, e Event, t *source) {
 	if !t.Stream {
 		r.noteCommit()
+	}
+	if e.Row != nil {
+		r.fill(t)
 	}
 	if e.target, e.LSN, e.micros = int32(t.index), uint64(r.commit.LSN), r.commit.Micros; all.Op != 0 {
 		e.next = new(*all)
@@ -264,8 +290,8 @@ func (r *reader) truncate(m []byte) {
 	r.done(&all)
 }
 
-// change takes an insert, an update or a delete.
-func (r *reader) change(ctx context.Context, kind byte, m []byte) error {
+// change takes an insert, an update or a delete. Described is the table that the server has described for it.
+func (r *reader) change(ctx context.Context, kind byte, m []byte, described uint32) error {
 	var all Event
 	bindings := r.bindings[binary.BigEndian.Uint32(m)]
 	r.old, r.new = r.old[:0], r.new[:0]
@@ -288,14 +314,14 @@ func (r *reader) change(ctx context.Context, kind byte, m []byte) error {
 		if !r.wants(b.source) {
 			continue
 		}
-		if !b.whole && !b.Stream {
-			warn(ctx, "table %s is copied again: for a time its log has lacked a column or the key", b.Name)
-			r.edit().Marks[b.index].Stage = due
-			r.hangUp()
-			return nil
+		if !b.Stream {
+			err := r.vet(ctx, b, described)
+			if err != nil || r.wire == nil {
+				return err
+			}
 		}
 		if !b.keyed && kind != 'I' {
-			return r.anew("a change of table %s does not have its primary key: the table had another key or replica identity then", b.Name)
+			return gapf("a change of table %s does not have its primary key: the table had another key or replica identity then", b.Name)
 		}
 		e, err := r.event(b, kind)
 		if err == nil && !b.Stream && e.Missing != nil && (e.OldKey != nil || r.commit.LSN < r.fuzzy) {
@@ -308,6 +334,48 @@ func (r *reader) change(ctx context.Context, kind byte, m []byte) error {
 	}
 	r.done(&all)
 	return nil
+}
+
+// vet has a table copied again, and hangs up, if a change is not one of the table as the catalog has it.
+func (r *reader) vet(ctx context.Context, b *binding, described uint32) error {
+	// Before the first change of a partition the server describes the root, at which bind reads the catalog,
+	// and then the partition.
+	if described != 0 && b.Kind == "p" && !r.tables[b.index].hasPart(described) {
+		r.copyAgain(ctx, b.source, "its log has rows of a partition that is gone")
+		return nil
+	}
+	if !b.whole {
+		r.copyAgain(ctx, b.source, "for a time its log has lacked a column or the key")
+		return nil
+	}
+	if r.knowsLabels(b) {
+		return nil
+	}
+	if err := r.awaitCommit(ctx); err != nil {
+		return err
+	}
+	r.probed = "" // the ages of the labels may be out of date too
+	if err := r.review(ctx); err != nil || r.wire == nil {
+		return err
+	}
+	if !r.knowsLabels(b) {
+		r.copyAgain(ctx, b.source, "its log has a label of an enum that was renamed since")
+	}
+	return nil
+}
+
+// knowsLabels reports whether the enums of the new row mean what they meant when it was written.
+func (r *reader) knowsLabels(b *binding) bool {
+	if len(r.new) == 0 {
+		return true
+	}
+	for _, c := range b.labelled {
+		text := r.new[c.at]
+		if text != nil && !isUnchanged(text) && !r.tables[b.index].enums[c.name].has(text, r.xid) {
+			return false
+		}
+	}
+	return true
 }
 
 // event decodes the tuples of a message for a target.
@@ -335,10 +403,10 @@ func (r *reader) event(b *binding, kind byte) (e Event, err error) {
 		case c < 0 || isUnchanged(r.new[c]):
 			e.Missing = append(e.Missing, b.Fields[i].Name)
 		default:
-			err = b.decode(e.Row, i, r.new[c], e.Key)
+			err = b.decode(&e, e.Row, i, r.new[c])
 		}
 		if err == nil && e.Old != nil && b.identity[i] && !isUnchanged(old[c]) {
-			err = b.decode(e.Old, i, old[c], e.Key)
+			err = b.decode(&e, e.Old, i, old[c])
 		}
 		if err != nil {
 			break

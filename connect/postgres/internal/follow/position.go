@@ -56,19 +56,23 @@ type plan struct {
 	System      string `json:"system,omitempty"` // of the server; "": the slot is yet to be created
 	Publication uint32 `json:"publication,omitempty"`
 	Shift       int64  `json:"shift,omitempty"`    // where the last slot ended, so that At does not fall
-	Instance    uint32 `json:"instance,omitempty"` // a checksum of bolt.Task.Topology
+	Database    uint32 `json:"database,omitempty"` // 0: it is not known
+	Major       int    `json:"major,omitempty"`    // the version of the server
+	Era         uint32 `json:"era,omitempty"`      // it grows when the places of earlier positions mean nothing any more
+	Renews      bool   `json:"renews,omitempty"`   // the slot is yet to be made anew, or moved to the end of the log
 	Marks       []mark `json:"tables,omitempty"`
 }
 
 // A mark tells what a target was copied under. It holds checksums.
 type mark struct {
 	Step  uint32
-	Shape uint32 // see relation.mark
+	Shape uint32 // see source.mark
 	// A column was rewritten if both have changed. SET NOT NULL changes only the first, VACUUM FULL only the second.
 	// For a stream the first is the order of its keys.
 	Columns, File uint32
 	From          lsn // transactions that commit before it are in the copy
 	Stage         uint8
+	Empty         bool // the target has never had a row
 }
 
 // The stages of a target.
@@ -85,6 +89,7 @@ func (m mark) MarshalText() ([]byte, error) {
 
 func (m *mark) UnmarshalText(text []byte) error {
 	b, err1 := base64.RawURLEncoding.AppendDecode(nil, text)
+	b = append(b, 0) // release 0.3 has not stored Empty
 	_, err2 := binary.Decode(b, binary.BigEndian, m)
 	return errors.Join(err1, err2)
 }
@@ -93,5 +98,18 @@ func (m *mark) UnmarshalText(text []byte) error {
 func (p *plan) first(stage uint8) int {
 	return slices.IndexFunc(p.Marks, func(m mark) bool { return m.Stage == stage })
 }
+
+// markOf returns the mark of a target.
+func (p *plan) markOf(t *Target) (m mark, known bool) {
+	id := t.id()
+	i := slices.IndexFunc(p.Marks, func(m mark) bool { return m.Step == id })
+	if i < 0 {
+		return mark{}, false
+	}
+	return p.Marks[i], true
+}
+
+// sameEra reports whether the places of two plans are those of one log.
+func (p *plan) sameEra(other *plan) bool { return p.Owner == other.Owner && p.Era == other.Era }
 
 func checksum(of ...any) uint32 { return crc32.ChecksumIEEE(fmt.Appendln(nil, of...)) }

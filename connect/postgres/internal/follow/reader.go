@@ -22,8 +22,8 @@ const (
 type reader struct {
 	*input
 	db      session
-	opened  time.Time
-	started bool // it has taken the slot
+	opened  time.Time // or when it began to wait for a snapshot
+	started bool      // it has taken the slot
 	at      Position
 
 	queue  []queued
@@ -59,11 +59,11 @@ func (r *reader) open(ctx context.Context) (err error) {
 		return err
 	}
 	r.cutting(r.db)
-	tables, err := r.describe(ctx)
+	r.tables, err = r.describe(ctx)
 	if err != nil {
 		return err
 	}
-	for _, t := range tables {
+	for _, t := range r.tables {
 		t.warnOfLoss(ctx)
 	}
 	if strings.Contains(r.server.Synchronous, "*") {
@@ -86,7 +86,8 @@ func (r *reader) Read(ctx context.Context, into *connect.Batch[Event, Position])
 		clear(r.queue)
 		r.queue, r.taken = r.queue[:0], 0
 		was := r.at
-		if r.failed = r.step(ctx); r.unflushed && r.failed == nil {
+		r.failed = r.renew(ctx, r.step(ctx))
+		if r.unflushed && r.failed == nil {
 			r.failed = r.flush(ctx)
 		}
 		if r.unflushed {
@@ -103,6 +104,9 @@ func (r *reader) Read(ctx context.Context, into *connect.Batch[Event, Position])
 	room, _ := into.Room()
 	for ; r.taken < len(r.queue) && room > 0; r.taken, room = r.taken+1, room-1 {
 		into.Add(r.queue[r.taken].Event, r.queue[r.taken].Position)
+		if r.queue[r.taken].Op == End {
+			r.caughtUp, r.renewalPause = true, minRenewalPause
+		}
 	}
 	if r.taken < len(r.queue) {
 		return nil
@@ -150,7 +154,7 @@ func (r *reader) edit() *plan {
 func (r *reader) step(ctx context.Context) error {
 	r.busy = false
 	switch p := r.at.Plan; {
-	case r.unstored.Load() != nil && time.Since(r.opened) < storedSoon:
+	case r.unstored.Load() != nil && time.Since(r.opened) < storedSoon, !r.started && time.Now().Before(r.renewsAt):
 		return nil
 	case !r.started:
 		return r.start(ctx)
@@ -171,12 +175,16 @@ func (r *reader) start(ctx context.Context) error {
 	}
 	r.started, r.busy, r.fuzzy = true, true, r.at.Until
 	r.cursor, r.probe = r.at.After, ""
-	// When the state has moved, the first round is of the present. An older one may have the row that the job has failed at.
-	if instance := checksum(r.task.Topology); instance != r.at.Plan.Instance {
+	if p := r.at.Plan; p.Database != r.server.Database || p.Major != r.server.major() {
+		p = r.edit()
+		p.Database, p.Major = r.server.Database, r.server.major()
+	}
+	// The first round after a start is of the present: table.Enrich waits for it.
+	hasTables := slices.ContainsFunc(r.Targets, func(t Target) bool { return !t.Stream })
+	if hasTables && !r.caughtUp {
 		if err := r.stamp(ctx); err != nil {
 			return err
 		}
-		r.edit().Instance = instance
 	}
 	return r.review(ctx)
 }
@@ -217,21 +225,24 @@ func (r *reader) review(ctx context.Context) error {
 func (r *reader) compare(ctx context.Context) error {
 	p := r.at.Plan
 	if p.Publication != r.server.Publication {
-		return r.anew("publication %s is not the one that slot %s began with", r.Publication, p.Slot)
+		return gapf("publication %s is not the one that slot %s began with", r.Publication, p.Slot)
 	}
 	var marks []mark
 	for _, t := range r.tables {
 		m := t.mark()
-		i := slices.IndexFunc(p.Marks, func(was mark) bool { return was.Step == m.Step })
+		was, known := p.markOf(t.Target)
+		m.Empty = was.Empty || !known
 		switch {
-		case i >= 0 && p.Marks[i].Shape == m.Shape && (p.Marks[i].Columns == m.Columns || p.Marks[i].File == m.File):
-			if m.From, m.Stage = p.Marks[i].From, p.Marks[i].Stage; t.Stream && m.Stage == copying && p.Marks[i].Columns != m.Columns {
+		case !known || was.Stage == due:
+		case t.continues(was, m):
+			m.From, m.Stage = was.From, was.Stage
+			if t.Stream && m.Stage == copying && was.Columns != m.Columns {
 				warn(ctx, "the copy of table %s begins again: its primary key has changed", t.Name)
 				m.Stage = due
 			}
-		case i >= 0 && t.Stream:
-			return r.anew("table %s was replaced, or its publication was altered, so the log may lack changes for step %q", t.Name, t.Step)
-		case i >= 0:
+		case t.Stream:
+			return gapf("table %s was replaced, or its publication was altered, so the log may lack changes for step %q", t.Name, t.Step)
+		default:
 			warn(ctx, "table %s is copied again: its columns, its partitions, its publication or the type %v have changed", t.Name, t.Type)
 		}
 		if t.Stream && r.NoCopy {
@@ -246,6 +257,20 @@ func (r *reader) compare(ctx context.Context) error {
 		r.hangUp()
 	}
 	return nil
+}
+
+// copyAgain gives up the rows of a table.
+func (r *reader) copyAgain(ctx context.Context, t *source, why string) {
+	warn(ctx, "table %s is copied again: %s", t.Name, why)
+	r.edit().Marks[t.index].Stage = due
+	r.hangUp()
+}
+
+// fill notes that a target gets a row.
+func (r *reader) fill(t *source) {
+	if r.at.Plan.Marks[t.index].Empty {
+		r.edit().Marks[t.index].Empty = false
+	}
 }
 
 // mayEnd reports whether the events so far leave all tables as they were after one transaction.

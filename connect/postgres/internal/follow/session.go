@@ -20,6 +20,7 @@ var settings = map[string]string{
 	"client_encoding": "UTF8", "datestyle": "ISO", "timezone": "UTC", "intervalstyle": "postgres", "extra_float_digits": "3", "bytea_output": "hex",
 	"row_security": "off", "statement_timeout": "0", "idle_session_timeout": "0", "synchronous_commit": "local", "jit": "off",
 	"default_transaction_isolation": "read committed", "wal_sender_timeout": "60s", "lock_timeout": "0", "standard_conforming_strings": "on",
+	"idle_in_transaction_session_timeout": "0",
 }
 
 // A session is a connection for SQL.
@@ -49,7 +50,18 @@ func (c *Config) connect(ctx context.Context, name string, replication bool) (se
 	if sqlState(err) == "3D000" {
 		err = refuse("%w: create it, or correct the connection string", err)
 	}
-	return session{conn}, err
+	if err != nil {
+		return session{}, err
+	}
+	s := session{conn}
+	// A server before version 17 does not know this setting, and would refuse the connection.
+	err = s.Exec(ctx, "SELECT set_config('transaction_timeout', '0', false) "+
+		"WHERE current_setting('transaction_timeout', true) <> '0'").Close()
+	if err != nil {
+		s.close()
+		return session{}, err
+	}
+	return s, nil
 }
 
 // exposed returns a host beyond loopback that may be reached without verified TLS, or "".

@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"fmt"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -20,6 +19,7 @@ import (
 type slot struct {
 	There, Lost bool
 	Here        bool // it is for pgoutput in this database
+	Unsynced    bool // the server could keep it on its standbys, and does not
 	PID         int
 	Holder      string // the application_name of PID
 	Confirmed   lsn
@@ -27,18 +27,12 @@ type slot struct {
 
 func (s session) slot(ctx context.Context, name string) (found slot, err error) {
 	err = s.get(ctx, &found, `SELECT true AS there, wal_status = 'lost' AS lost, plugin = 'pgoutput' AND database = current_database() AS here,
-		active_pid AS pid, (SELECT application_name FROM pg_stat_get_activity(active_pid) WHERE pid = active_pid) AS holder, confirmed_flush_lsn - '0/0' AS confirmed
-		FROM pg_replication_slots WHERE slot_name = $1`, name)
+		active_pid AS pid, (SELECT application_name FROM pg_stat_get_activity(active_pid) WHERE pid = active_pid) AS holder, confirmed_flush_lsn - '0/0' AS confirmed,
+		to_jsonb(s) ->> 'failover' = 'false' AS unsynced FROM pg_replication_slots s WHERE slot_name = $1`, name)
 	return found, err
 }
 
 func dropSQL(slot string) string { return "SELECT pg_drop_replication_slot('" + slot + "')" }
-
-// anew returns the error for a slot that cannot give the changes since the position.
-func (r *reader) anew(format string, args ...any) error {
-	return refuse("%s. To go on, set FollowConfig.Slot to a new name: the job keeps its state and copies its tables again, and streams of changes miss what lies between. "+
-		"If no other job reads the old slot, remove it: %s", fmt.Sprintf(format, args...), dropSQL(r.at.Plan.Slot))
-}
 
 var notInSlotName = regexp.MustCompile(`[^a-z0-9_]`)
 
@@ -70,9 +64,15 @@ func (r *reader) nameSlot(ctx context.Context) error {
 		warn(ctx, "the source changes to slot %s. Slot %s keeps WAL for as long as it exists; if no job needs it, remove it: %s", name, was.Slot, dropSQL(was.Slot))
 	}
 	r.at = Position{Plan: &plan{Slot: name, Owner: rand.Text()[:16], Shift: r.at.At()}}
+	r.awaitSnapshot()
+	return nil
+}
+
+// awaitSnapshot has the reader pause until a snapshot has its plan.
+func (r *reader) awaitSnapshot() {
+	r.opened = time.Now()
 	r.unstored.Store(r.at.Plan)
 	r.emit(Event{})
-	return nil
 }
 
 // userName returns the application_name of the reader's connections, without the incarnation.
@@ -84,40 +84,58 @@ func (r *reader) connectAs(ctx context.Context, replication bool) (session, erro
 
 // takeSlot makes sure that the slot exists, is free, and has all changes since the position.
 func (r *reader) takeSlot(ctx context.Context) error {
-	p := r.at.Plan
-	s, err := r.freeSlot(ctx)
-	if err == nil && !s.There && p.System == "" {
-		s, err = r.createSlot(ctx)
+	if r.elsewhere() {
+		return r.move(ctx)
 	}
+	p := r.at.Plan
+	missing := "this database has no replication slot " + p.Slot + " any more: it was dropped, or lost in a failover"
+	s, err := r.freeSlot(ctx)
 	switch {
 	case err != nil:
 		return err
-	case p.System != "" && p.System != r.server.System:
-		return r.anew("the server is not the one that slot %s was read from", p.Slot)
-	case !s.There || !s.Here:
-		return r.anew("this database has no replication slot %s any more: it was dropped, or lost in a failover", p.Slot)
+	case s.There && !s.Here:
+		return refuse("replication slot %s belongs to another database or plugin: correct the connection string, "+
+			"or set FollowConfig.Slot to a new name", p.Slot)
+	case p.System == "" || p.Renews:
+		return r.beginSlot(ctx, s)
+	case !s.There && (r.server.End < r.at.LSN || p.Publication != r.server.Publication):
+		return r.doubt(ctx, missing)
+	case !s.There:
+		return gap{missing}
 	case s.Lost:
-		return r.anew("the server has removed WAL that slot %s needs (max_slot_wal_keep_size, idle_replication_slot_timeout)", p.Slot)
-	case p.System == "":
-		p = r.edit()
-		p.System, p.Publication, r.at.LSN = r.server.System, r.server.Publication, s.Confirmed
+		return gapf("the server has removed WAL that slot %s needs (max_slot_wal_keep_size, "+
+			"idle_replication_slot_timeout)", p.Slot)
 	case p.Publication != r.server.Publication:
-		return r.anew("publication %s is not the one that slot %s began with", r.Publication, p.Slot)
+		return gapf("publication %s is not the one that slot %s began with", r.Publication, p.Slot)
 	case s.Confirmed > r.at.LSN:
-		behind := fmt.Sprintf("the job's state is at %v, and slot %s has gone on to %v, as after a start from a savepoint or a restore point", r.at.LSN, p.Slot, s.Confirmed)
-		for _, t := range r.Targets {
-			if t.Stream && slices.ContainsFunc(p.Marks, func(m mark) bool { return m.Step == t.id() }) {
-				return r.anew("%s", behind)
-			}
-		}
-		warn(ctx, "%s: all tables are copied again", behind)
-		r.edit().Marks = nil
-		r.at = Position{LSN: s.Confirmed, Plan: r.at.Plan}
-	default:
-		if same, err := r.sameHistory(ctx, s.Confirmed); err != nil || !same {
-			return cmp.Or(err, r.anew("the server lacks log that was read from slot %s: it was put back to an earlier state, or is a standby that had not got all", p.Slot))
-		}
+		return gapf("the job's state is at %v, and slot %s has gone on to %v, as after a start from a savepoint or a "+
+			"restore point", r.at.LSN, p.Slot, s.Confirmed)
 	}
+	return r.checkHistory(ctx, s.Confirmed)
+}
+
+// beginSlot has the position begin at a slot that is new, or as good as new.
+func (r *reader) beginSlot(ctx context.Context, s slot) (err error) {
+	name := r.at.Plan.Slot
+	switch {
+	case s.Lost:
+		err = r.db.Exec(ctx, dropSQL(name)).Close()
+	case s.There && r.at.Plan.Renews: // what it has kept may not be readable
+		err = r.db.Exec(ctx, "SELECT pg_replication_slot_advance("+literal(name)+", pg_current_wal_flush_lsn())").Close()
+	}
+	if err == nil && (s.Lost || !s.There) {
+		err = r.createSlot(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	s, err = r.db.slot(ctx, name)
+	if err != nil {
+		return err
+	}
+	p := r.edit()
+	p.System, p.Publication, p.Renews = r.server.System, r.server.Publication, false
+	r.at.LSN = s.Confirmed
 	return nil
 }
 
@@ -132,7 +150,7 @@ func (r *reader) freeSlot(ctx context.Context) (slot, error) {
 		}
 		number, ours := strings.CutPrefix(s.Holder, r.userName())
 		incarnation, _ := strconv.ParseUint(number, 10, 64)
-		if ours && incarnation <= uint64(r.task.Incarnation) && (p.System == "" || s.Confirmed <= r.at.LSN) {
+		if ours && incarnation <= uint64(r.task.Incarnation) && (p.System == "" || p.Renews || s.Confirmed <= r.at.LSN) {
 			err = r.db.get(ctx, new(struct{}), "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE pid = $1 AND application_name = $2", strconv.Itoa(s.PID), s.Holder)
 		}
 		if tries == 50 {
@@ -145,22 +163,26 @@ func (r *reader) freeSlot(ctx context.Context) (slot, error) {
 }
 
 // createSlot waits for all transactions that are writing.
-func (r *reader) createSlot(ctx context.Context) (slot, error) {
+func (r *reader) createSlot(ctx context.Context) error {
 	name := r.at.Plan.Slot
 	if run := localrun.Of(ctx); run != nil && run.Temporary {
 		run.Service("postgres "+r.Name, func() localrun.Service { return dropper{r.Config, name, reading.TaskOf(ctx)} })
 	}
 	creator, err := r.connectAs(ctx, false)
 	if err != nil {
-		return slot{}, err
+		return err
 	}
 	defer creator.close()
 	slow := time.AfterFunc(patience, func() { warn(ctx, "creating slot %s waits for transactions that are open: see pg_stat_activity", name) })
 	defer slow.Stop()
-	if err := creator.get(ctx, new(struct{}), "SELECT pg_create_logical_replication_slot($1, 'pgoutput')::text", name); err != nil {
-		return slot{}, fmt.Errorf("create replication slot %s: %w", name, err)
+	create := "SELECT pg_create_logical_replication_slot($1, 'pgoutput')::text"
+	if r.server.major() >= 17 {
+		create = "SELECT pg_create_logical_replication_slot($1, 'pgoutput', failover => true)::text"
 	}
-	return r.db.slot(ctx, name)
+	if err := creator.get(ctx, new(struct{}), create, name); err != nil {
+		return fmt.Errorf("create replication slot %s: %w", name, err)
+	}
+	return nil
 }
 
 // A dropper removes the slot of a run whose state ends with it.
