@@ -58,3 +58,9 @@ func (c *Choices) Was(step string) string {
 	}
 	return step
 }
+
+// Loses reports whether a step does not get all the state that it has had.
+func (c *Choices) Loses(step string) bool {
+	ofField := func(dropped string) bool { return strings.HasPrefix(dropped, step+".") }
+	return c.Was(step) != step || slices.ContainsFunc(c.Drop, ofField)
+}

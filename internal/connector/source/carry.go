@@ -156,6 +156,17 @@ func (t *table) share(task, tasks int) (mine []*partition) {
 	return mine
 }
 
+// Refill implements reading.Refiller.
+func (r *reader) Refill(lost func(step string) bool) {
+	in, can := r.input.Of.(Refiller)
+	if !can {
+		return
+	}
+	for _, p := range r.all {
+		in.Refill(p.at.Value, lost) // nothing else has it yet
+	}
+}
+
 // ForgetTime implements reading.Timed.
 func (r *reader) ForgetTime() {
 	r.clocks = eventtime.NewClocks()

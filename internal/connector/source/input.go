@@ -72,6 +72,11 @@ type Kinded interface{ SourceKind() string }
 // A Leaver is an input that adds to a position what the next program could not know.
 type Leaver interface{ Leaving(at any) }
 
+// A Refiller is an input that changes a position, so that steps which have lost their state get it again.
+type Refiller interface {
+	Refill(at any, lost func(step string) bool)
+}
+
 // A Resumer is an input that ends the partitions which its program does not read, and lists them on.
 type Resumer interface {
 	// Resumes reports whether this program reads on in a partition that has ended at a position.

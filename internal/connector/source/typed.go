@@ -31,6 +31,7 @@ type partitioned interface {
 	reading.Reporter
 	reading.Indifferent
 	reading.Timed
+	reading.Refiller
 }
 
 type typedReader[T any] struct {

@@ -111,6 +111,12 @@ type Reporter interface{ Stored(position []byte) }
 // An Indifferent reader tells whether its Release and Stored do nothing, so that no position is kept for them.
 type Indifferent interface{ Indifferent() bool }
 
+// A Refiller is a reader that can send again what later steps have lost when the state moved.
+type Refiller interface {
+	// Refill follows Enter.
+	Refill(lost func(step string) bool)
+}
+
 // A Timed reader carries clocks to the next program.
 type Timed interface {
 	// ForgetTime follows Enter, unless the step that has set the clocks goes on with them.
