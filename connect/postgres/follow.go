@@ -145,11 +145,23 @@ func Changes[T any](db *Database, name string) stream.Stream[Change[T]] {
 
 func (db *Database) transactions() tables.Log[follow.Event] {
 	if db.log == nil {
-		ends, at := func(e follow.Event) bool { return e.Op == follow.End }, func(e follow.Event) time.Time { return e.Time() }
+		ends := func(e follow.Event) bool { return e.Op == follow.End }
+		at := func(e follow.Event) time.Time {
+			if db.config.Tie != nil {
+				return e.RoundTime()
+			}
+			return e.Time()
+		}
 		db.log = new(tables.Transactions(db.events, db.config.Name+"-edits", ends).TimeBy(at).Complete("start with --drop-state and its name"))
 	}
 	return *db.log
 }
+
+// Tie implements operator.Tier.
+func (s followSource) Tie(present bool) { s.db.config.Tie = &follow.Tie{Present: present} }
+
+// CopiesAgain implements operator.Copier.
+func (followSource) CopiesAgain() {}
 
 var notInStepName = regexp.MustCompile(`[^A-Za-z0-9_-]`)
 

@@ -10,6 +10,7 @@
 //	reader.go   decides what is copied, and where rounds end
 //	copy.go     reads rows by SQL
 //	log.go      turns the messages of pgoutput into events
+//	tie.go      rounds for a stream that meets the source's tables
 //	visible.go  waits until SQL sees the transactions that were read
 //	history.go  whether the server still has the log that was read
 //	wire.go     the replication connection

@@ -48,6 +48,7 @@ type Event struct {
 	Failed      *Failure       `json:"-"` // the fields of Row that are zero because their values do not fit; never for a stream
 	LSN         uint64         // of the commit
 	micros      int64          // its time since 1970
+	round       int64          // see RoundTime
 	next        *Event
 }
 

@@ -20,6 +20,7 @@ type Config struct {
 	Publication, Slot string
 	NoCopy, Plaintext bool
 	Targets           []Target
+	Tie               *Tie  // may be nil
 	Err               error // of their declarations
 }
 
@@ -34,6 +35,8 @@ type input struct {
 
 	monitor  session // of List
 	listings int
+
+	lastRound int64 // see Position.Round
 
 	// One reader leaves these to the next.
 	wasReady     bool      // the database has had all that the source needs

@@ -188,7 +188,8 @@ func (r *reader) apply(ctx context.Context, kind byte, m []byte, sent int64) err
 			return errMessage
 		}
 		r.commit = commit{}
-		if r.pass(lsn(binary.BigEndian.Uint64(m[9:]))); r.mayEnd() && (r.overdue || r.pending >= roundRows) {
+		r.pass(lsn(binary.BigEndian.Uint64(m[9:])))
+		if !r.endForValues() && r.mayEnd() && (r.overdue || r.pending >= roundRows) {
 			return r.end(ctx)
 		}
 	case 'R':

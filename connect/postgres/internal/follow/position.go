@@ -27,6 +27,7 @@ type Position struct {
 	Last  commit `json:"last,omitzero"`   // the last transaction of which a change was read
 	Until lsn    `json:"until,omitempty"` // the end of the log after the last read by SQL; no round ends before it
 	After []byte `json:"after,omitempty"` // the last key of the table that is being copied
+	Round int64  `json:"round,omitempty"` // the time of the last round, in microseconds since 1970, if the source is tied
 	Plan  *plan  `json:"plan,omitempty"`
 }
 

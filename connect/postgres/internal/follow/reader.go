@@ -36,6 +36,7 @@ type reader struct {
 	probed string    // its result before the tables were described
 
 	copier
+	tying
 	log
 	keyArena arena
 	unseen   []uint32 // transactions that were read, and that SQL may not see yet
@@ -141,6 +142,9 @@ func (r *reader) Close() error {
 
 func (r *reader) emit(e Event) {
 	r.queue = append(r.queue, queued{e, r.at})
+	if r.Tie != nil {
+		r.timeRound(&r.queue[len(r.queue)-1])
+	}
 	r.pending++
 }
 
@@ -166,7 +170,7 @@ func (r *reader) step(ctx context.Context) error {
 		r.busy = true
 		return r.dial(ctx)
 	}
-	return r.readLog(ctx)
+	return r.checkEnds(ctx, r.readLog(ctx))
 }
 
 func (r *reader) start(ctx context.Context) error {
@@ -181,7 +185,7 @@ func (r *reader) start(ctx context.Context) error {
 	}
 	// The first round after a start is of the present: table.Enrich waits for it.
 	hasTables := slices.ContainsFunc(r.Targets, func(t Target) bool { return !t.Stream })
-	if hasTables && !r.caughtUp {
+	if hasTables && !r.caughtUp && r.firstRoundIsPresent() {
 		if err := r.stamp(ctx); err != nil {
 			return err
 		}
