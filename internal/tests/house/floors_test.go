@@ -27,7 +27,7 @@ var house = []string{
 	// Helpers and values, which import little or nothing of ours.
 	"internal/testkit/nightly", "internal/testkit/suite", "internal/base", "internal/base/profile", "internal/stored", "internal/stored/rules",
 	"internal/keyed/changelog", "internal/stored/meaning",
-	"msgid", "strategy", "internal/codec/wire", "internal/codec/shape", "internal/codec/short", "internal/codec/lane", "internal/task/unsaved",
+	"msgid", "strategy", "decimal", "internal/codec/wire", "internal/codec/shape", "internal/codec/short", "internal/codec/lane", "internal/task/unsaved",
 	"internal/task/linger", "internal/library",
 	"internal/testkit/must", "internal/testkit/replaytest", "internal/testkit/venv", "internal/testkit/confluent", "internal/testkit/pydata", "internal/testkit/surface", "internal/testkit/storytest",
 	"internal/status/hotkeys", "internal/status/health", "internal/status/activity", "internal/status/refusals",
