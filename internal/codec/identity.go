@@ -41,7 +41,7 @@ func (id *Identity) visit(t reflect.Type, at uintptr, inForm bool) {
 		id.Times = append(id.Times, at)
 	case kind == reflect.Float32 || kind == reflect.Float64:
 		id.floats = true
-	case kind == reflect.Pointer || kind == reflect.Interface:
+	case kind == reflect.Pointer || kind == reflect.Interface || t == decimalType: // == tells equal values apart
 		id.pointers = true
 	case kind == reflect.Array:
 		for i := range uintptr(t.Len()) {

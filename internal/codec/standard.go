@@ -17,6 +17,8 @@ import (
 // the value. The coders for these read what the methods write, too.
 func (d *deriver) standard(t reflect.Type, flat *coder) *coder {
 	switch {
+	case t == decimalType:
+		return decimalOf(flat, d.key)
 	case d.exact && t == reflect.TypeFor[net.IP]():
 		return &coder{whole: true, write: writeIP, read: func(src []byte, p unsafe.Pointer) ([]byte, *tuple.FieldError) { return readIP(src, p, flat) }}
 	case d.exact && t == reflect.TypeFor[big.Float]():
