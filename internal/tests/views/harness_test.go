@@ -1,0 +1,185 @@
+package views
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	_ "github.com/jackc/pgx/v5/stdlib"
+
+	"github.com/askback/askback"
+	"github.com/askback/askback/connect/postgres"
+	"github.com/askback/askback/faults"
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/pgtest"
+	"github.com/askback/askback/internal/testkit/suite"
+	"github.com/askback/askback/stream"
+	"github.com/askback/askback/table"
+)
+
+// A view is one of testdata, written in Go. The job mirrors it into the table of its name in the schema "got".
+type view struct {
+	name    string
+	declare func(shop, postgres.Config)
+}
+
+var views []view
+
+// register adds a view. The fields of its rows are called like its columns, and key names those that identify a row.
+// All views share one job, so the names of their steps must differ.
+func register[T any](name string, query func(shop) table.Table[T], key ...string) {
+	views = append(views, view{name, func(s shop, c postgres.Config) {
+		c.Table = "got." + name
+		c.Key = key
+		table.To(query(s), "mirror-"+name, postgres.Mirror[T](c))
+	}})
+}
+
+// Run some of the views by -run 'TestViews/headline|low_stock'.
+func TestViewsEqualPostgreSQL(t *testing.T) {
+	suite.System(t)
+	var chosen []view
+	for _, v := range views {
+		t.Run(v.name, func(*testing.T) { chosen = append(chosen, v) })
+	}
+	seed := rand.Uint64()
+	t.Log("seed", seed)
+	r := rand.New(rand.NewPCG(seed, 0))
+	w := newWorld(t, chosen)
+
+	w.start()
+	w.agrees("in the empty shop")
+	w.exec(fmt.Sprintf("CALL fill(%d)", r.Int32()))
+	w.agrees("after the fill")
+	for i := range 3 {
+		for range 4 {
+			w.exec(fmt.Sprintf("CALL changes(%d, 25)", r.Int32()))
+			w.killTask(r)
+		}
+		w.agrees(fmt.Sprint("after the changes and kills of turn ", i))
+	}
+	w.stop()
+	w.exec(fmt.Sprintf("CALL changes(%d, 50)", r.Int32()))
+	w.start()
+	w.agrees("after a new start")
+	w.exec("DELETE FROM orders")
+	w.agrees("without orders")
+}
+
+// A world is the shop's database, and the job that keeps some of its views.
+type world struct {
+	*testing.T
+	views    []view
+	dsn, dir string
+	db       *sql.DB
+
+	control *faults.Controller
+	stop    func()
+	ended   context.Context // its cause is the job's error
+}
+
+func newWorld(t *testing.T, views []view) *world {
+	dsn := pgtest.StartLogical(t, "timezone=UTC", "jit=off").DSN()
+	w := &world{T: t, views: views, dsn: dsn, dir: t.TempDir(), db: must.Get(sql.Open("pgx", dsn))}
+	t.Cleanup(func() { _ = w.db.Close() })
+	w.load("testdata/schema.sql")
+	w.load("testdata/changes.sql")
+	for _, file := range must.Get(filepath.Glob("testdata/[0-9]*.sql")) {
+		w.load(file)
+	}
+	w.exec("CREATE PUBLICATION askback FOR TABLE " + published)
+	w.exec("CREATE SCHEMA got")
+	for _, v := range views {
+		w.exec(fmt.Sprintf("CREATE TABLE got.%[1]s (LIKE public.%[1]s)", v.name))
+	}
+	return w
+}
+
+// load runs a file. Its view becomes a plain one, which needs no refresh.
+func (w *world) load(file string) {
+	w.exec(strings.ReplaceAll(string(must.Get(os.ReadFile(file))), "MATERIALIZED VIEW", "VIEW"))
+}
+
+func (w *world) exec(statement string) {
+	w.Helper()
+	if _, err := w.db.Exec(statement); err != nil {
+		w.Fatalf("%.200s: %v", statement, err)
+	}
+}
+
+func (w *world) start() {
+	job := stream.New("views")
+	s := shopOf(postgres.Follow(job, "shop", postgres.FollowConfig{DSN: func() (string, error) { return w.dsn, nil }}))
+	for _, v := range w.views {
+		v.declare(s, postgres.Config{Open: func() (*sql.DB, error) { return sql.Open("pgx", w.dsn) }})
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	ended, end := context.WithCancelCause(context.Background())
+	started := make(chan *faults.Controller, 1)
+	go func() {
+		control := faults.Control(func(c *faults.Controller) { started <- c })
+		_, err := askback.Run(ctx, job, askback.WithDir(w.dir), control)
+		end(err)
+	}()
+	w.ended = ended
+	w.stop = func() {
+		cancel()
+		<-ended.Done()
+	}
+	w.Cleanup(w.stop)
+	select {
+	case w.control = <-started:
+	case <-ended.Done():
+		w.Fatal(context.Cause(ended))
+	}
+}
+
+func (w *world) killTask(r *rand.Rand) {
+	operators := w.control.Plan().Operators
+	tasks := operators[r.IntN(len(operators))].Tasks
+	w.control.Kill(tasks[r.IntN(len(tasks))].Alias)
+}
+
+// agrees waits until each mirror has the rows of its view.
+func (w *world) agrees(when string) {
+	w.Helper()
+	began := time.Now()
+	var differences []string
+	suite.Eventually(200*time.Millisecond, func() bool {
+		differences = nil
+		for _, v := range w.views {
+			differences = append(differences, w.differences(v.name)...)
+		}
+		return len(differences) == 0 || w.ended.Err() != nil
+	})
+	if w.ended.Err() != nil {
+		w.Fatalf("%s the job has ended: %v", when, context.Cause(w.ended))
+	}
+	if len(differences) > 0 {
+		w.Fatalf("%s:\n%s", when, strings.Join(differences, "\n"))
+	}
+	w.Logf("equal %s, in %v", when, time.Since(began).Round(time.Millisecond))
+}
+
+// differences returns some rows in which a mirror differs from its view. It compares texts, so scales count too.
+func (w *world) differences(name string) (lines []string) {
+	rows, err := w.db.Query(fmt.Sprintf(`
+		WITH want AS (SELECT ROW(v.*)::text AS r FROM public.%[1]s v), got AS (SELECT ROW(v.*)::text AS r FROM got.%[1]s v)
+		(SELECT '%[1]s lacks ' || r FROM (TABLE want EXCEPT ALL TABLE got) d ORDER BY 1 LIMIT 3) UNION ALL
+		(SELECT '%[1]s has   ' || r FROM (TABLE got EXCEPT ALL TABLE want) d ORDER BY 1 LIMIT 3)`, name))
+	must.Do(w, err)
+	defer rows.Close()
+	for rows.Next() {
+		var line string
+		must.Do(w, rows.Scan(&line))
+		lines = append(lines, line)
+	}
+	must.Do(w, rows.Err())
+	return lines
+}
