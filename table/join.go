@@ -17,6 +17,17 @@ type Pair[L, R any] struct {
 	HasLeft, HasRight bool
 }
 
+// OrNil returns a pointer to a value that is there, and else nil. It makes NULL of the missing side of a Pair, or of
+// a field of that side:
+//
+//	shipped := table.OrNil(p.Right.At, p.HasRight)
+func OrNil[T any](v T, there bool) *T {
+	if !there {
+		return nil
+	}
+	return new(v)
+}
+
 func setPair[L, R any](pair, left, right operator.Ref) {
 	p := operator.As[Pair[L, R]](pair)
 	if *p = (Pair[L, R]{HasLeft: left != nil, HasRight: right != nil}); p.HasLeft {
@@ -34,10 +45,14 @@ type joined struct {
 	tables [2]handle
 	sides  [2]relation.Side
 	has    bool
+
+	where    func(left, right operator.Ref) bool // may be nil
+	unpaired bool
 }
 
 // Join joins each left row to the right rows that have its key. Either key may be a primary key, a
-// foreign key, or any other function of a row; see stream.KeyBy for its types.
+// foreign key, or any other function of a row; see stream.KeyBy for its types. A key that is nil,
+// or has a field that is nil, is NULL: its row has no partner.
 //
 //	sales := table.Join(orders, shops, Order.Shop, Shop.Key).Inner("sales")
 //
@@ -52,7 +67,7 @@ func Join[K, L, R any](left Table[L], right Table[R], leftKey func(L) K, rightKe
 }
 
 // Keyless declares which keys stand for none, as NULL does in SQL. A row with such a key has no
-// partner. Without Keyless the zero value is a key like any other.
+// partner. Without Keyless the zero value is a key like any other, unless it is or has a nil pointer.
 func (j Joined[K, L, R]) Keyless(is func(key K) bool) Joined[K, L, R] {
 	j.j.keyless(is != nil, func(key operator.Ref) bool { return is(*operator.As[K](key)) })
 	return j
@@ -60,6 +75,39 @@ func (j Joined[K, L, R]) Keyless(is func(key K) bool) Joined[K, L, R] {
 
 func (j *joined) keyless(has bool, is func(operator.Ref) bool) {
 	j.sides[0].Keyless, j.sides[1].Keyless, j.has = is, is, j.has && has
+}
+
+// Where restricts which rows of one key are partners, as a further condition after ON does in SQL. So an outer join
+// emits a row alone if the condition holds for none of the other side. The conditions of several calls must all hold.
+//
+// A change of a row then costs one call for each row that the other side has of its key.
+func (j Joined[K, L, R]) Where(partners func(L, R) bool) Joined[K, L, R] {
+	before := j.j.where
+	j.j.has = j.j.has && partners != nil
+	j.j.where = func(left, right operator.Ref) bool {
+		return (before == nil || before(left, right)) && partners(*operator.As[L](left), *operator.As[R](right))
+	}
+	return j
+}
+
+// Semi returns the table of the left rows that have a partner, as EXISTS does in SQL. Without Where the step keeps
+// only the keys of the right rows.
+func (j Joined[K, L, R]) Semi(name string) Table[L] {
+	j.j.sides[0].Matched = true
+	return Table[L]{handle: j.j.filter(name)}
+}
+
+// Anti is Semi for the left rows that have no partner, as NOT EXISTS is.
+func (j Joined[K, L, R]) Anti(name string) Table[L] {
+	j.j.sides[0].Outer = true
+	return Table[L]{handle: j.j.filter(name)}
+}
+
+func (j joined) filter(name string) handle {
+	j.unpaired = true
+	j.sides[1].Bare = j.where == nil
+	types := j.tables[0].types
+	return j.add(name, types, func(row, left, _ operator.Ref) { types.Row.Set(row, left) })
 }
 
 // Inner returns the table of all pairs.
@@ -81,9 +129,20 @@ func (j joined) add(name string, pairs relation.Types, pair func(pair, left, rig
 	for i, suffix := range []string{"-left", "-right"} {
 		s.Inputs = append(s.Inputs, j.tables[i].items(name+suffix, j.sides[i].Key, func() relation.Itemizer { return j.sides[i].Itemizer(byte(i)) }))
 	}
-	s.Make = relation.Join{Name: name, Sides: j.sides, Pairs: pairs, Pair: pair}.Part
+	s.Make = relation.Join{Name: name, Sides: j.sides, Pairs: pairs, Pair: pair, Where: j.where, Unpaired: j.unpaired}.Part
 	s.needs(j.has)
-	s.keeps(j.sides[0].Row, j.sides[1].Row)
+	if j.sides[1].Bare {
+		s.keeps(j.sides[0].Row)
+	} else {
+		s.keeps(j.sides[0].Row, j.sides[1].Row)
+	}
+	if j.unpaired {
+		s.Semantics = "rows of a table by whether they have a partner"
+	}
+	if j.where != nil {
+		s.Semantics += "; a change costs as much as the other side has rows of its key"
+		s.Rows += " where"
+	}
 	return s.table(pairs)
 }
 

@@ -44,7 +44,7 @@ func (h handle) top(t relation.Top, rank reflect.Type, greatest, has bool) handl
 	}
 	key := t.Group
 	if t.Types = h.types; key == nil {
-		key, s.Semantics = operator.KeyBy(func(row []byte) []byte { return row }), "distinct rows"
+		key, s.Semantics = bytesKey(), "distinct rows"
 	}
 	s.Inputs, s.Make = []operator.DeclaredInput{h.items(t.Name+"-keys", key, t.Itemizer)}, t.Part
 	s.needs(has)

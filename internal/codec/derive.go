@@ -181,11 +181,10 @@ func (d *deriver) mapKey(t reflect.Type, path string) *coder {
 }
 
 func (d *deriver) pointer(t reflect.Type, path string) *coder {
-	if d.key && formOf(t.Elem()) == noForm { // *big.Int and messages are pointers by custom, and stand for their values
-		d.problem(path, "use "+t.Elem().String(), "is of pointer type %v", t)
-		return scalar(kindBool)
-	}
 	elem := d.derive(t.Elem(), path)
+	if d.key && formOf(t.Elem()) == noForm {
+		elem = present(elem)
+	}
 	if elem.nilable {
 		d.problem(path, "use "+t.Elem().String(), "is of type %v, and a pointer to nil could not be told from nil", t)
 	}

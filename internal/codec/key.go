@@ -29,8 +29,8 @@ type KeyForm struct {
 	calls bool // see MayFail
 }
 
-// KeyFor returns the form of keys of a type: []byte, a string, a boolean, a number, a time, a type with a form of its own or
-// a pointer to one, or an array or a struct of these. The error is a *TypeError that lists all its problems.
+// KeyFor returns the form of keys of a type: []byte, a string, a boolean, a number, a time, a type with a form of its own, or
+// a pointer to, an array or a struct of these. The error is a *TypeError that lists all its problems.
 func KeyFor(t reflect.Type) (*KeyForm, error) { return cached(t, deriver{key: true}, deriveKey) }
 
 func deriveKey(t reflect.Type, d deriver) (*KeyForm, error) {

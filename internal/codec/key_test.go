@@ -154,7 +154,6 @@ func TestKeyOfRefuses(t *testing.T) {
 	type part struct {
 		List []int
 		M    map[string]int
-		P    *int
 		Any  any
 		Addr netip.Addr
 		r    io.Reader
@@ -165,14 +164,13 @@ func TestKeyOfRefuses(t *testing.T) {
 	want := `codec: codec.part cannot be a key:
 	part.List is of type []int: use an array, a string or []byte
 	part.M is of type map[string]int: use an array or a struct
-	part.P is of pointer type *int: use int
 	part.Any is of interface type interface {}, and its reader could not know the type of the value: use a concrete type, or stream.RegisterCodec
 	part.r is not exported and would be lost: export it, leave the field out with the tag ` + "`askback:\"-\"`" + `, or give the type MarshalBinary and UnmarshalBinary, or a codec by stream.RegisterCodec`
 	if err == nil || err.Error() != want {
 		t.Errorf("%v\nwant\n%s", err, want)
 	}
-	if k, err := KeyOf[*int](); err == nil || k != nil {
-		t.Errorf("a pointer: %v", err)
+	if k, err := KeyOf[*[]int](); err == nil || k != nil {
+		t.Errorf("a pointer to a slice: %v", err)
 	}
 }
 

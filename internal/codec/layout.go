@@ -30,6 +30,8 @@ func keyLayout(t reflect.Type) string {
 		return keyLayout(t.Field(0).Type)
 	case form != noForm:
 		return string(form)
+	case t.Kind() == reflect.Pointer && formOf(t.Elem()) == noForm:
+		return "*" + keyLayout(t.Elem())
 	case t.Kind() == reflect.Pointer:
 		return keyLayout(t.Elem())
 	case t.Kind() == reflect.Slice: // no other slice is a key

@@ -1,6 +1,8 @@
 package relation
 
 import (
+	"unsafe"
+
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/bag"
@@ -13,6 +15,10 @@ type Join struct {
 	Pairs Types
 	// Pair sets a pair. One of its rows may be nil.
 	Pair func(pair, left, right operator.Ref)
+	// Where reports whether two rows of one key are partners. If it is nil, all are.
+	Where func(left, right operator.Ref) bool
+	// Unpaired makes it a semi join or an anti join, which emits only single rows.
+	Unpaired bool
 }
 
 // A Side is one input of a join.
@@ -21,6 +27,22 @@ type Side struct {
 	Key     *operator.Keying
 	Keyless func(key operator.Ref) bool // may be nil
 	Outer   bool                        // its rows without a partner are emitted alone
+	Matched bool                        // its rows with a partner are emitted alone
+	Bare    bool                        // only the keys of its rows are kept
+}
+
+// shows reports whether the side emits a row alone that has a partner, or that has none.
+func (s Side) shows(partner bool) bool { return s.Outer && !partner || s.Matched && partner }
+
+// flip returns by how much a row that stays is emitted alone when it gets its first partner or loses its last.
+func (s Side) flip(had, has bool) int64 {
+	switch {
+	case s.shows(had) == s.shows(has):
+		return 0
+	case s.shows(has):
+		return 1
+	}
+	return -1
 }
 
 // The data of an item is its side, plus keyless if its key stands for none, and its row.
@@ -29,10 +51,14 @@ const keyless = 2
 // Itemizer returns that of the left side, 0, or the right one, 1.
 func (s Side) Itemizer(side byte) Itemizer {
 	keyer, rows := s.Key.Keyer(), newCoder(s.Row)
+	hasNil := s.Key.Form.NilTest()
 	return func(key, data []byte, row operator.Ref) (_, _ []byte, err error) {
 		key = keyer.Append(key, row)
+		keyed := !hasNil(unsafe.Pointer(keyer.Key)) && (s.Keyless == nil || !s.Keyless(keyer.Key))
 		switch {
-		case s.Keyless == nil || !s.Keyless(keyer.Key):
+		case keyed && s.Bare:
+			data = append(data, side, 0)
+		case keyed:
 			data, err = rows.append(append(data, side), row)
 		case s.Outer:
 			data, err = rows.append(append(data, side+keyless), row)
@@ -52,6 +78,7 @@ type joining struct {
 	names [2][]byte // of the bags of the present key
 	other bag.Cursor
 	round int64
+	residual
 }
 
 // Part returns the part of one task.
@@ -73,7 +100,11 @@ func (s *joining) apply(c *changes, first bool) (err error) {
 		s.bags.Reset()
 	}
 	for err == nil && !s.x.Failed() && c.nextKey() {
-		err = s.applyKey(c)
+		if s.Where == nil {
+			err = s.applyKey(c)
+		} else {
+			err = s.applyWhere(c)
+		}
 	}
 	return err
 }
@@ -97,11 +128,8 @@ func (s *joining) applyKey(c *changes) error {
 		has[side] = adds[side] || had[side] && !s.bags.Empty(s.names[side])
 	}
 	for side := range 2 {
-		if s.Sides[side].Outer && had[1-side] != has[1-side] { // the rows that stay have got their first partner, or lost their last
-			sign := int64(1)
-			if has[1-side] {
-				sign = -1
-			}
+		sign := s.Sides[side].flip(had[1-side], has[1-side])
+		if sign != 0 {
 			if err := s.pairAll(side, nil, sign); err != nil {
 				return err
 			}
@@ -125,19 +153,27 @@ func (s *joining) change(c *changes, partners [2]bool) error {
 	side, row := int(c.data[0]%keyless), c.data[1:]
 	alone := c.data[0] >= keyless || !partners[1-side]
 	if c.data[0] < keyless && s.bags.Add(s.names[side], row, c.n) < 0 {
-		return errRetracted("the row " + s.rows[side].show(row))
+		return s.retracted(side, row)
 	}
-	if alone && !s.Sides[side].Outer {
+	paired := !alone && !s.Unpaired
+	if !paired && !s.Sides[side].shows(!alone) {
 		return nil
 	}
 	if err := s.rows[side].decode(row, s.read[side]); err != nil {
 		return err
 	}
-	if !alone {
+	if paired {
 		return s.pairAll(1-side, s.read[side], c.n)
 	}
 	s.emit(side, nil, c.n)
 	return nil
+}
+
+func (s *joining) retracted(side int, row []byte) error {
+	if s.Sides[side].Bare {
+		return errRetracted("a row")
+	}
+	return errRetracted("the row " + s.rows[side].show(row))
 }
 
 // pairAll emits each row of a side with a partner, which may be nil.

@@ -123,10 +123,21 @@ const (
 	TableTop    Kind = "table-top"
 	TableEnrich Kind = "table-enrich"
 	TableOutput Kind = "table-output"
+
+	TableUnion   Kind = "table-union"
+	TableExcept  Kind = "table-except"
+	TableOver    Kind = "table-over"
+	TableCompare Kind = "table-compare"
 )
 
 // Derived reports whether state of the kind follows from base tables, so that no savepoint has it.
-func (k Kind) Derived() bool { return k == TableJoin || k == TableGroup || k == TableTop }
+func (k Kind) Derived() bool {
+	switch k {
+	case TableJoin, TableGroup, TableTop, TableUnion, TableExcept, TableOver, TableCompare:
+		return true
+	}
+	return false
+}
 
 // HasRows reports whether all input of a step of the kind is changes of tables.
 func (k Kind) HasRows() bool { return k == BaseTable || k == TableOutput || k.Derived() }
