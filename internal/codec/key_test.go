@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"unsafe"
 
 	"pgregory.net/rapid"
 
@@ -230,6 +231,40 @@ func TestIntegerKeysAtTheirBounds(t *testing.T) {
 					t.Errorf("%d with room for %d bytes: % x, want % x", n, room, got, want)
 				}
 			}
+		}
+	}
+}
+
+func TestPointersInKeys(t *testing.T) {
+	type inner struct{ N *int }
+	type key struct {
+		Empty *struct{}
+		Inner *inner
+		Texts [1]*string
+		At    time.Time
+		Left  *int `askback:"-"`
+	}
+	form, err := KeyFor(reflect.TypeFor[key]())
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := [1]*string{new("")}
+	keys := []key{
+		{Empty: new(struct{}), Inner: &inner{new(0)}, Texts: text}, // the only one without nil
+		{Inner: &inner{new(0)}, Texts: text},
+		{Empty: new(struct{}), Inner: &inner{}, Texts: text},
+		{Empty: new(struct{}), Texts: text},
+		{Empty: new(struct{}), Inner: &inner{new(0)}},
+	}
+	for i, k := range keys {
+		var read key
+		err := form.Decode(form.Append(nil, unsafe.Pointer(&k)), unsafe.Pointer(&read))
+		if err != nil || !reflect.DeepEqual(read, k) {
+			t.Errorf("key %d comes back as %+v: %v", i, read, err)
+		}
+		hasNil := form.NilTest()(unsafe.Pointer(&k))
+		if hasNil != (i > 0) {
+			t.Errorf("key %d has a nil: %v", i, hasNil)
 		}
 	}
 }

@@ -22,10 +22,10 @@ func (e *KeyError) Error() string { return e.text }
 
 // A layout is the text of codec.KeyForm.Layout, parsed. It writes and reads keys as that form does.
 type layout struct {
-	kind  string // as in the text; or struct, array, binary; or digits, a number in a map of package state
+	kind  string // as in the text; or struct, array, pointer, binary; or digits, a number in a map of package state
 	n     int    // of an array or a binary
 	names []string
-	parts []*layout // the fields of a struct, or the element of an array
+	parts []*layout // the fields of a struct, or the element of an array or a pointer
 }
 
 // parseLayout returns nil for a text that is none.
@@ -57,6 +57,12 @@ func cutLayout(text string, depth int) (*layout, string) {
 			l.names, l.parts, text = append(l.names, name), append(l.parts, part), rest
 		}
 		return l, text[1:]
+	case strings.HasPrefix(text, "*"):
+		part, rest := cutLayout(text[1:], depth+1)
+		if part == nil {
+			return nil, ""
+		}
+		return &layout{kind: "pointer", parts: []*layout{part}}, rest
 	case strings.HasPrefix(text, "["):
 		digits, rest, _ := strings.Cut(text[1:], "]")
 		n, err := strconv.Atoi(digits)
@@ -84,6 +90,8 @@ func (l *layout) String() string {
 		return "{" + strings.Join(fields, ",") + "}"
 	case "array":
 		return fmt.Sprintf("[%d × %v]", l.n, l.parts[0])
+	case "pointer":
+		return l.parts[0].String() + " or null"
 	case "binary":
 		return fmt.Sprintf("%d bytes", l.n)
 	case "digits", "integer":
@@ -116,6 +124,8 @@ func (l *layout) parse(text string) ([][]byte, error) {
 			return [][]byte{strconv.AppendInt(nil, n, 10)}, nil
 		}
 		return nil, errors.New("want an integer")
+	case "pointer":
+		return l.parsePointer(text)
 	case "struct", "array":
 		key, err := l.append([]byte{}, []byte(text))
 		if err != nil {
@@ -127,9 +137,31 @@ func (l *layout) parse(text string) ([][]byte, error) {
 	return [][]byte{key}, err
 }
 
+// parsePointer is parse for a pointer. The text null stands for nil, and also for a text of these letters.
+func (l *layout) parsePointer(text string) (keys [][]byte, err error) {
+	var key []byte
+	if len(l.parts[0].parts) > 0 {
+		key, err = l.parts[0].append([]byte{wire.True}, []byte(text))
+	} else {
+		key, err = l.parts[0].appendOne([]byte{wire.True}, text)
+	}
+	if err == nil {
+		keys = append(keys, key)
+	}
+	if text == "null" {
+		return append(keys, []byte{wire.Nil}), nil
+	}
+	return keys, err
+}
+
 // append appends the key that a JSON text is.
 func (l *layout) append(dst []byte, text json.RawMessage) (_ []byte, err error) {
 	switch l.kind {
+	case "pointer":
+		if string(text) == "null" {
+			return append(dst, wire.Nil), nil
+		}
+		return l.parts[0].append(append(dst, wire.True), text)
 	case "struct":
 		var fields map[string]json.RawMessage
 		if json.Unmarshal(text, &fields) != nil {
@@ -276,6 +308,8 @@ func (r *keyReader) read(l *layout) {
 			r.read(part)
 		}
 		r.out = append(r.out, '}')
+	case l.kind == "pointer":
+		r.pointer(l.parts[0])
 	case l.kind == "array":
 		r.out = append(r.out, '[')
 		for i := 0; i < l.n && !r.bad; i++ {
@@ -289,6 +323,18 @@ func (r *keyReader) read(l *layout) {
 			one, ok := r.one(l, r.rest[:end])
 			r.out, r.rest, r.bad = append(r.out, one...), r.rest[end:], !ok
 		}
+	}
+}
+
+func (r *keyReader) pointer(to *layout) {
+	switch {
+	case len(r.rest) > 0 && r.rest[0] == wire.Nil:
+		r.out, r.rest = append(r.out, "null"...), r.rest[1:]
+	case len(r.rest) > 0 && r.rest[0] == wire.True:
+		r.rest = r.rest[1:]
+		r.read(to)
+	default:
+		r.bad = true
 	}
 }
 

@@ -37,6 +37,8 @@ func TestKeys(t *testing.T) {
 		{1.5, "1.5"}, {float32(0.1), "0.1"}, {math.NaN(), "NaN"}, {math.Inf(-1), "-Inf"}, {true, "true"},
 		{at.In(time.FixedZone("", 3600)), "2026-01-02T03:04:05.000000006Z"}, {struct{}{}, "{}"}, {struct{ A string }{"x"}, `{"A":"x"}`},
 		{netip.MustParseAddr("10.0.0.1"), "0x0a000001"},
+		{new(7), "7"}, {new("x"), "x"}, {(*int)(nil), "null"}, {new("null"), "null"},
+		{struct{ A, B *string }{nil, new("x")}, `{"A":null,"B":"x"}`},
 		{nested{"a\x1b\u009b", 7, []byte{0xfe}, [2]byte{'o', 'k'}, struct{ X, Y float32 }{0.25, 0}, [2]bool{true, false}, at},
 			`{"Shop":"a\u001b\u009b","Till":7,"Raw":"0xfe","ID":"ok","Place":{"X":0.25,"Y":0},"Pair":[true,false],"At":"2026-01-02T03:04:05.000000006Z"}`},
 	} {

@@ -86,6 +86,7 @@ type query struct {
 // A composer makes a random query. Its functions depend on version, which a test may change between runs.
 type composer struct {
 	r       *rand.Rand
+	top     *stream.Topology
 	log     table.Log[edit]
 	version *int64
 	more    int // tasks
@@ -93,8 +94,8 @@ type composer struct {
 	made    []query
 }
 
-func compose(seed uint64, in stream.Stream[edit], version *int64, depth, more int) query {
-	c := &composer{r: rand.New(rand.NewPCG(seed, 1)), version: version, more: more}
+func compose(seed uint64, top *stream.Topology, in stream.Stream[edit], version *int64, depth, more int) query {
+	c := &composer{r: rand.New(rand.NewPCG(seed, 1)), top: top, version: version, more: more}
 	c.log = table.Transactions(in, "log", func(e edit) bool { return e.Ends }).TimeBy(edit.time)
 	return c.query(depth)
 }
@@ -123,7 +124,11 @@ func (c *composer) query(depth int) (q query) {
 	if depth == 0 {
 		q = c.base()
 	} else {
-		q = []func(query, int) query{c.mapped, c.filtered, c.joined, c.joined, c.grouped, c.grouped, c.ranked, c.distinct}[c.r.IntN(8)](c.query(depth-1), depth)
+		steps := []func(query, int) query{
+			c.mapped, c.filtered, c.joined, c.joined, c.joined, c.grouped, c.grouped, c.ranked, c.distinct,
+			c.flatMapped, c.united, c.excepted, c.recomputed, c.compared,
+		}
+		q = steps[c.r.IntN(len(steps))](c.query(depth-1), depth)
 	}
 	c.made = append(c.made, q)
 	return q
@@ -167,40 +172,6 @@ func (c *composer) filtered(in query, _ int) query {
 	return query{table.Filter(in.table, c.name("filter"), keep), func(db database) []row {
 		return slices.DeleteFunc(in.compute(db), func(r row) bool { return !keep(r) })
 	}, "filter(" + in.text + ")"}
-}
-
-func flatten(p table.Pair[row, row]) row {
-	return row{p.Left.A + 2*p.Right.B, p.Left.B - p.Right.A, fmt.Sprint(p.HasLeft, p.HasRight)[3:7] + p.Right.C}
-}
-
-func (c *composer) joined(left query, depth int) query {
-	right, leftKey, rightKey, kind, nulls := c.query(c.r.IntN(min(depth, 2))), c.key(), c.key(), c.r.IntN(3), c.r.IntN(2) == 0
-	j := table.Join(left.table, right.table, leftKey, rightKey)
-	if nulls {
-		j = j.Keyless(func(k int64) bool { return k == 0 })
-	}
-	pairs := []func(string) table.Table[table.Pair[row, row]]{j.Inner, j.Left, j.Full}[kind](c.name("join")).Parallel(c.tasks())
-	return query{table.Map(pairs, c.name("flat"), flatten), func(db database) (all []row) {
-		rights := right.compute(db)
-		met := make([]bool, len(rights))
-		for _, l := range left.compute(db) {
-			alone := true
-			for i, r := range rights {
-				if k := leftKey(l); k == rightKey(r) && (k != 0 || !nulls) {
-					all, alone, met[i] = append(all, flatten(table.Pair[row, row]{Left: l, Right: r, HasLeft: true, HasRight: true})), false, true
-				}
-			}
-			if alone && kind > 0 {
-				all = append(all, flatten(table.Pair[row, row]{Left: l, HasLeft: true}))
-			}
-		}
-		for i, r := range rights {
-			if !met[i] && kind == 2 {
-				all = append(all, flatten(table.Pair[row, row]{Right: r, HasRight: true}))
-			}
-		}
-		return all
-	}, fmt.Sprintf("join%d(%s, %s)", kind, left.text, right.text)}
 }
 
 // aggregation returns one, and the plain function that computes it.

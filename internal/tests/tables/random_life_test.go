@@ -33,7 +33,7 @@ func TestRandomQueriesThroughALife(t *testing.T) {
 				top.OnDisk(disk.New(16 << 20))
 			}
 			own := version
-			q := compose(seed, stream.From(top, "in", in), &own, depth, more)
+			q := compose(seed, top, stream.From(top, "in", in), &own, depth, more)
 			mirrored(q.table)
 			results = q.results(in.log)
 			copied.allow(results)

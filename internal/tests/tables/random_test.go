@@ -65,7 +65,7 @@ func TestRandomQueriesAfterEveryRound(t *testing.T) {
 	eachSeed(t, 1, func(t *testing.T, seed uint64, r *rand.Rand) {
 		h := streamtest.New(t)
 		in := streamtest.In[edit](h, "in")
-		q := compose(seed, in.Stream(), new(int64), 1+r.IntN(4), 0)
+		q := compose(seed, h.Topology(), in.Stream(), new(int64), 1+r.IntN(4), 0)
 		out := streamtest.Out(h, "out", table.Changes(q.table, "changes"))
 		log := transactions(r, 12, 1+r.IntN(12), 3+r.Int64N(10))
 		h.Start()
@@ -91,7 +91,7 @@ func TestRandomQueriesAcrossDeploys(t *testing.T) {
 	eachSeed(t, 4, func(t *testing.T, seed uint64, r *rand.Rand) {
 		h, version := streamtest.New(t), new(int64)
 		in := streamtest.In[edit](h, "in")
-		q := compose(seed, in.Stream(), version, 1+r.IntN(4), 0)
+		q := compose(seed, h.Topology(), in.Stream(), version, 1+r.IntN(4), 0)
 		out := streamtest.Out(h, "out", table.Changes(q.table, "changes"))
 		log := transactions(r, 12, 1+r.IntN(12), 3+r.Int64N(10))
 		h.Start()
