@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/askback/askback/decimal"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/relation"
 	"github.com/askback/askback/internal/stored/meaning"
@@ -11,6 +12,9 @@ import (
 )
 
 // An Aggregation computes a result of type V from the rows of a group.
+//
+// As in SQL, it leaves out values that are NULL: a nil pointer, or one of the types like sql.Null that is not Valid. The
+// result of no values is the zero value, which for these types is NULL; for others see Nullable.
 type Aggregation[T, V any] struct {
 	// cells appends those of one task, and returns the function that reads their result. It is nil
 	// if a function of the user's was.
@@ -18,23 +22,41 @@ type Aggregation[T, V any] struct {
 }
 
 // Group returns the table with one row for each key that has rows; see stream.KeyBy for the types
-// of keys. A group without rows disappears. For one total, let key return a constant.
+// of keys. A group without rows disappears. See also Aggregate and Total.
 //
 //	sums := table.Group(sales, "sums", region, table.Sum(cents))
 func Group[K, T, V any](in Table[T], name string, key func(T) K, a Aggregation[T, V]) Table[stream.Entry[K, V]] {
-	g := relation.Group{Name: name, Key: operator.KeyBy(key), Results: typesOf[stream.Entry[K, V]]()}
+	g := relation.Group{Name: name, Key: operator.KeyBy(key), Results: typesOf[stream.Entry[K, V]](), Entries: true}
 	g.Cells = func() (cells []relation.Cell, _ func(row, key operator.Ref)) {
 		result := a.cells(&cells)
+		scaled := relation.ScaledKey(&cells, operator.TypeOf[K](), valueOf(key))
 		return cells, func(row, key operator.Ref) {
-			*operator.As[stream.Entry[K, V]](row) = stream.Entry[K, V]{Key: *operator.As[K](key), Value: result()}
+			*operator.As[stream.Entry[K, V]](row) = stream.Entry[K, V]{Key: *operator.As[K](scaled(key)), Value: result()}
 		}
 	}
 	return Table[stream.Entry[K, V]]{handle: in.group(g, key != nil && a.cells != nil)}
 }
 
+// Total returns the table whose one row is the result of all rows. As in SQL, it has that row also if there are none.
+// The step has one task.
+//
+//	revenue := table.Total(sales, "revenue", table.Sum(cents))
+func Total[T, V any](in Table[T], name string, a Aggregation[T, V]) Table[V] {
+	g := relation.Group{Name: name, Key: operator.KeyBy(func(T) bool { return false }), Results: typesOf[V](), Total: true}
+	g.Cells = func() (cells []relation.Cell, _ func(row, key operator.Ref)) {
+		result := a.cells(&cells)
+		return cells, func(row, _ operator.Ref) { *operator.As[V](row) = result() }
+	}
+	return Table[V]{handle: in.group(g, a.cells != nil)}
+}
+
 func (h handle) group(g relation.Group, has bool) handle {
 	s := step{Name: g.Name, Kind: meaning.TableGroup, Semantics: "groups of a table", Make: g.Part}
-	s.Inputs = []operator.DeclaredInput{h.items(g.Name+"-keys", g.Key, g.Itemizer)}
+	key := g.Key
+	if g.Total {
+		key, s.Semantics = nil, "total of a table"
+	}
+	s.Inputs = []operator.DeclaredInput{h.items(g.Name+"-keys", key, g.Itemizer)}
 	if s.needs(has); has {
 		cells, _ := g.Cells()
 		if len(cells) > relation.MaxCells {
@@ -57,7 +79,7 @@ func aggregation[R, T, V any](f relation.Function, of func(T) V) (a Aggregation[
 	}
 	return Aggregation[T, R]{func(to *[]relation.Cell) func() R {
 		result := new(R)
-		*to = append(*to, relation.Cell{Function: f, Type: operator.TypeOf[V](), Value: valueOf(of), Result: operator.RefTo(result)})
+		*to = append(*to, relation.NewCell(f, operator.TypeOf[V](), valueOf(of), operator.RefTo(result)))
 		return func() R { return *result }
 	}}
 }
@@ -72,8 +94,11 @@ func valueOf[T, V any](f func(T) V) func(operator.Ref) operator.Ref {
 }
 
 // Count counts the rows.
-func Count[T any]() Aggregation[T, int64] {
-	return aggregation[int64](relation.Count, func(T) bool { return true })
+func Count[T any]() Aggregation[T, int64] { return CountOf(func(T) bool { return true }) }
+
+// CountOf counts the values that are not NULL.
+func CountOf[T, V any](of func(T) V) Aggregation[T, int64] {
+	return aggregation[int64](relation.Count, of)
 }
 
 // CountDistinct counts the different values. Their type is one of keys; see stream.KeyBy.
@@ -81,25 +106,66 @@ func CountDistinct[T, V any](of func(T) V) Aggregation[T, int64] {
 	return aggregation[int64](relation.Distinct, of)
 }
 
-// Sum adds the values up. The sum is exact: that of floats is rounded once, and that of integers
+// Sum adds up integers, floats or values of decimal.Decimal, which may be NULL. The sum is exact: that of floats is
+// rounded once, that of decimals has the greatest of their scales, and that of integers
 // fails the job if it does not fit into their type.
-func Sum[T any, N stream.Number](of func(T) N) Aggregation[T, N] {
+func Sum[T, N any](of func(T) N) Aggregation[T, N] {
 	return aggregation[N](relation.Sum, of)
 }
 
-// Mean is the exact sum divided by the number of values.
-func Mean[T any, N stream.Number](of func(T) N) Aggregation[T, float64] {
+// Mean is the exact sum of integers or floats divided by their number, as a float.
+func Mean[T, N any](of func(T) N) Aggregation[T, float64] {
 	return aggregation[float64](relation.Mean, of)
 }
 
-// Min finds the least value. Values are numbers, texts, times, truth values, or structs of these,
-// which are ordered field by field. Texts are ordered by their bytes, and NaN is the greatest number.
+// Avg is the exact sum of integers or decimals divided by their number, with the digits of PostgreSQL's avg.
+func Avg[T, N any](of func(T) N) Aggregation[T, decimal.Decimal] {
+	return aggregation[decimal.Decimal](relation.Avg, of)
+}
+
+// Min finds the least value. Values are numbers, decimals, texts, times, truth values, IP addresses of package netip,
+// pointers to these, or structs of these, which are ordered field by field. Texts are ordered by their bytes, NaN is
+// the greatest number, and a nil field is greater than all values.
+//
+// A type that writes several private fields by its own methods, such as another library's decimal, is refused.
 func Min[T, V any](of func(T) V) Aggregation[T, V] { return aggregation[V](relation.Min, of) }
 
 // Max finds the greatest value; see Min.
 func Max[T, V any](of func(T) V) Aggregation[T, V] { return aggregation[V](relation.Max, of) }
 
-// Both computes two results of a group, and joins them by a deterministic function. For more, nest it.
+// Nullable gives nil as the result of no values.
+func Nullable[T, V any](a Aggregation[T, V]) Aggregation[T, *V] {
+	if a.cells == nil {
+		return Aggregation[T, *V]{}
+	}
+	return Aggregation[T, *V]{func(to *[]relation.Cell) func() *V {
+		from := len(*to)
+		result := a.cells(to)
+		own, v := (*to)[from:], new(V)
+		return func() *V {
+			if !slices.ContainsFunc(own, isFilled) {
+				return nil
+			}
+			*v = result()
+			return v
+		}
+	}}
+}
+
+func isFilled(c relation.Cell) bool { return *c.Filled }
+
+// Then changes a result by a deterministic function, such as one that rounds it.
+func Then[T, A, V any](a Aggregation[T, A], f func(A) V) Aggregation[T, V] {
+	if a.cells == nil || f == nil {
+		return Aggregation[T, V]{}
+	}
+	return Aggregation[T, V]{func(to *[]relation.Cell) func() V {
+		result := a.cells(to)
+		return func() V { return f(result()) }
+	}}
+}
+
+// Both computes two results of a group, and joins them by a deterministic function. For more, see Fill.
 func Both[T, A, B, V any](a Aggregation[T, A], b Aggregation[T, B], join func(A, B) V) (both Aggregation[T, V]) {
 	if a.cells == nil || b.cells == nil || join == nil {
 		return both
@@ -110,8 +176,7 @@ func Both[T, A, B, V any](a Aggregation[T, A], b Aggregation[T, B], join func(A,
 	}}
 }
 
-// Where restricts the aggregation to some rows, as FILTER does in SQL; use it to leave out NULL. The
-// result of no rows is zero.
+// Where restricts the aggregation to some rows, as FILTER does in SQL.
 func (a Aggregation[T, V]) Where(counts func(T) bool) (some Aggregation[T, V]) {
 	if a.cells == nil || counts == nil {
 		return some

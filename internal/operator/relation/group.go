@@ -2,9 +2,11 @@ package relation
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 
 	"github.com/askback/askback/bolt"
@@ -16,7 +18,8 @@ import (
 // A Function is an aggregate function.
 type Function uint8
 
-// The functions. The first three subtract, and the others keep all values in a bag.
+// The functions. Those that count or add subtract again, and the others keep all values in a bag. Plans hold their
+// numbers.
 const (
 	Count Function = iota
 	Sum
@@ -24,6 +27,8 @@ const (
 	Min
 	Max
 	Distinct
+	Avg // the mean as a decimal
+	Any // one of the values
 )
 
 // MaxCells bounds the functions of one group: a byte names the bag of each.
@@ -35,42 +40,67 @@ type Cell struct {
 	Type     *operator.Type                  // of the values
 	Value    func(operator.Ref) operator.Ref // of a row
 	Where    []func(operator.Ref) bool       // the rows that count
-	Result   operator.Ref                    // an int64, of Mean a float64, else a value
+	Result   operator.Ref                    // an int64, of Mean a float64, of Avg a decimal, else a value
+	Filled   *bool                           // is set with Result, and tells whether any value counts
+	Problem  error                           // of its declaration
+}
+
+// NewCell returns a cell in which all rows count.
+func NewCell(f Function, values *operator.Type, value func(operator.Ref) operator.Ref, result operator.Ref) Cell {
+	return Cell{Function: f, Type: values, Value: value, Result: result, Filled: new(bool)}
 }
 
 // Check returns why the function cannot take its values.
 func (c Cell) Check() (err error) {
 	switch c.Function {
+	case Sum, Mean, Avg:
+		err = checkSum(c.Function, c.Type.Type)
 	case Min, Max:
 		if _, err = OrderOf(c.Type.Type, false); err == nil {
 			err = Check(c.Type.Type)
 		}
+	case Any:
+		err = Check(c.Type.Type)
 	case Distinct:
 		_, err = operator.KeyTypeFor(c.Type.Type)
 	}
-	return err
+	return cmp.Or(c.Problem, err)
 }
 
-// measure returns the function that appends what the cell needs of a row.
-func (c Cell) measure() func(dst []byte, row operator.Ref) ([]byte, error) {
+// measure returns the function that appends what the cell needs of a value that is not NULL.
+func (c Cell) measure() func(dst []byte, v operator.Ref) ([]byte, error) {
 	switch c.Function {
-	case Sum, Mean:
-		bits := numberAt(c.Type.Type)
-		return func(dst []byte, row operator.Ref) ([]byte, error) {
-			return binary.AppendVarint(dst, int64(bits(c.Value(row)))), nil
-		}
+	case Sum, Mean, Avg:
+		term, null := termOf(c.Function, c.Type.Type), nullOf(c.Type.Type)
+		return func(dst []byte, v operator.Ref) ([]byte, error) { return term(dst, null.value(v)), nil }
 	case Min, Max:
 		order, _ := OrderOf(c.Type.Type, c.Function == Max)
 		values := newCoder(c.Type)
-		return func(dst []byte, row operator.Ref) ([]byte, error) {
-			v := c.Value(row)
-			return values.appendTail(order(dst, v), v)
-		}
+		return func(dst []byte, v operator.Ref) ([]byte, error) { return values.appendTail(order(dst, v), v) }
+	case Any:
+		return newCoder(c.Type).appendTail
 	case Distinct:
 		keys, _ := operator.KeyTypeFor(c.Type.Type)
-		return func(dst []byte, row operator.Ref) ([]byte, error) { return keys.Encode(dst, c.Value(row)), nil }
+		return func(dst []byte, v operator.Ref) ([]byte, error) { return keys.Encode(dst, v), nil }
 	}
 	return func(dst []byte, _ operator.Ref) ([]byte, error) { return dst, nil }
+}
+
+// counted returns the function that gives the value of a row; nil if the row does not count, or the value is NULL.
+func (c Cell) counted() func(row operator.Ref) operator.Ref {
+	null := nullOf(c.Type.Type)
+	return func(row operator.Ref) operator.Ref {
+		for _, counts := range c.Where {
+			if !counts(row) {
+				return nil
+			}
+		}
+		v := c.Value(row)
+		if null.is(v) {
+			return nil
+		}
+		return v
+	}
 }
 
 // A Group describes one row for each key of a table.
@@ -78,6 +108,8 @@ type Group struct {
 	Name    string
 	Key     *operator.Keying
 	Results Types
+	Entries bool // a row is a key and a result
+	Total   bool // all rows have one key, which has a result also without them; the step has one task
 	// Cells returns those of one task, and the function that sets a row from a key and their results.
 	Cells func() (_ []Cell, result func(row, key operator.Ref))
 }
@@ -87,17 +119,20 @@ func (g Group) Itemizer() Itemizer {
 	keyer := g.Key.Keyer()
 	cells, _ := g.Cells()
 	measures := make([]func([]byte, operator.Ref) ([]byte, error), len(cells))
+	values := make([]func(operator.Ref) operator.Ref, len(cells))
 	for i, c := range cells {
 		measures[i] = c.measure()
+		values[i] = c.counted()
 	}
 	var measured []byte
 	return func(key, data []byte, row operator.Ref) (_, _ []byte, err error) {
 		for i := 0; i < len(cells) && err == nil; i++ {
-			if slices.ContainsFunc(cells[i].Where, func(counts func(operator.Ref) bool) bool { return !counts(row) }) {
+			v := values[i](row)
+			if v == nil {
 				data = binary.AppendVarint(data, -1)
 				continue
 			}
-			measured, err = measures[i](measured[:0], row)
+			measured, err = measures[i](measured[:0], v)
 			data = append(binary.AppendVarint(data, int64(len(measured))), measured...)
 		}
 		return keyer.Append(key, row), data, err
@@ -117,16 +152,16 @@ type grouping struct {
 	key    operator.Ref
 
 	was, is, name []byte
+	rest          reader // of the state that is being loaded
 	first         bag.Cursor
 }
 
 // A cell is a Cell with its state for the present key.
 type cell struct {
 	Cell
-	kind   numberKind
 	values *coder
-	n      int64 // values; of Distinct, different ones
-	sum    sum
+	n      int64 // values; of those that keep a bag, different ones
+	sum    adder // nil unless the function adds
 }
 
 // Part returns the part of one task.
@@ -136,9 +171,9 @@ func (g Group) Part(x operator.Host) *operator.Part {
 	s.cells, s.result = make([]cell, len(cells)), result
 	for i, c := range cells {
 		switch s.cells[i].Cell = c; c.Function {
-		case Sum, Mean:
-			s.cells[i].kind = kindOf(c.Type.Type)
-		case Min, Max:
+		case Sum, Mean, Avg:
+			s.cells[i].sum = adderOf(c)
+		case Min, Max, Any:
 			s.cells[i].values = newCoder(c.Type)
 		}
 	}
@@ -155,9 +190,13 @@ func (s *grouping) open(ctx bolt.Context) error {
 	return errors.Join(err1, err2)
 }
 
-// view shows the result of each key, which is the second field of its row.
+// view shows the result of each key: the second field of an entry, or else the row.
 func (s *grouping) view() operator.Table {
-	t, row, value := operator.ByKey("results", s.groups), s.Results.Row.Make(), s.Results.Row.Field(1)
+	t, row := operator.ByKey("results", s.groups), s.Results.Row.Make()
+	value := reflect.StructField{Type: s.Results.Row.Type}
+	if s.Entries {
+		value = s.Results.Row.Field(1)
+	}
 	t.Type, t.Near = operator.AsSent(value.Type), nil
 	t.Split = func(of operator.Row, _ []int64) ([]byte, operator.Ref) {
 		r := reader(*operator.As[[]byte](operator.Ref(of.Value)))
@@ -183,45 +222,63 @@ func (s *grouping) apply(c *changes, first bool) error {
 			return fmt.Errorf("group %.200s: %w", fmt.Sprintf("%+v", valueAt(s.Key.Type, s.key)), err)
 		}
 	}
+	if s.Total && first && s.groups.Len() == 0 && !s.x.Failed() {
+		key := s.Key.Encode(nil, s.key)
+		s.load(key)
+		return s.replace(key, 0, c.round)
+	}
 	return nil
 }
 
-func (s *grouping) applyKey(c *changes) (err error) {
-	stored, _ := s.groups.Peek(c.key)
-	r := reader(stored)
-	rows := r.number()
-	s.was = append(s.was[:0], r.take(r.number())...)
-	for i := range s.cells {
-		if s.cells[i].n = r.number(); s.cells[i].sums() {
-			s.cells[i].sum.read(&r)
-		}
-	}
+func (s *grouping) applyKey(c *changes) error {
+	rows := s.load(c.key)
 	for c.next() {
 		if rows += c.n; !s.add(c) {
 			return errRetracted("a value")
 		}
 	}
-	if rows < 0 || slices.ContainsFunc(s.cells, func(c cell) bool { return c.n < 0 || rows == 0 && (c.n != 0 || c.sum.total.Sign() != 0) }) {
+	if rows < 0 || slices.ContainsFunc(s.cells, func(c cell) bool { return c.n < 0 || rows == 0 && !c.empty() }) {
 		return errRetracted("a row")
 	}
-	if s.is = s.is[:0]; rows == 0 {
-		s.groups.Delete(operator.View(c.key))
-	} else if err = s.store(c.key, rows); err != nil {
+	return s.replace(c.key, rows, c.round)
+}
+
+// load reads the state of a key, and returns its number of rows.
+func (s *grouping) load(key []byte) (rows int64) {
+	stored, _ := s.groups.Peek(key)
+	s.rest = stored
+	rows = s.rest.number()
+	s.was = append(s.was[:0], s.rest.take(s.rest.number())...)
+	for i := range s.cells {
+		c := &s.cells[i]
+		c.n = s.rest.number()
+		if c.sum != nil {
+			c.sum.read(&s.rest)
+		}
+	}
+	return rows
+}
+
+// replace stores the state of the key that is loaded, and emits how its row has changed.
+func (s *grouping) replace(key []byte, rows, round int64) (err error) {
+	if s.is = s.is[:0]; rows == 0 && !s.Total {
+		s.groups.Delete(operator.View(key))
+	} else if err = s.store(key, rows); err != nil {
 		return err
 	}
 	if bytes.Equal(s.was, s.is) {
 		return nil
 	}
 	if len(s.was) > 0 {
-		err = s.out.emitBytes(s.was, -1, c.round)
+		err = s.out.emitBytes(s.was, -1, round)
 	}
 	if len(s.is) > 0 && err == nil {
-		err = s.out.emitBytes(s.is, 1, c.round)
+		err = s.out.emitBytes(s.is, 1, round)
 	}
 	return err
 }
 
-func (c *cell) sums() bool { return c.Function == Sum || c.Function == Mean }
+func (c *cell) empty() bool { return c.n == 0 && (c.sum == nil || c.sum.isZero()) }
 
 // add adds the present change to the cells, and reports whether their bags had what it takes away.
 func (s *grouping) add(c *changes) bool {
@@ -233,8 +290,8 @@ func (s *grouping) add(c *changes) bool {
 		}
 		measured, to := reader(r.take(size)), &s.cells[i]
 		switch to.Function {
-		case Sum, Mean:
-			to.sum.add(to.kind, uint64(measured.number()), c.n)
+		case Sum, Mean, Avg:
+			to.sum.addTerm(measured, c.n)
 			fallthrough
 		case Count:
 			to.n += c.n
@@ -252,16 +309,16 @@ func (s *grouping) add(c *changes) bool {
 	return true
 }
 
-// store computes the row of a key, and stores its state.
-func (s *grouping) store(key []byte, rows int64) (err error) {
+// compute sets the row of a key from its cells. Only here can a sum overflow, and do the user's functions of results run.
+func (s *grouping) compute(key []byte) (err error) {
 	for i := 0; i < len(s.cells) && err == nil; i++ {
-		switch c := &s.cells[i]; c.Function {
+		c := &s.cells[i]
+		*c.Filled = c.n > 0
+		switch c.Function {
 		case Count, Distinct:
 			*operator.As[int64](c.Result) = c.n
-		case Sum:
-			err = c.sum.store(valueAt(c.Type.Type, c.Result))
-		case Mean:
-			*operator.As[float64](c.Result) = c.sum.quotient(c.kind, c.n, 53)
+		case Sum, Mean, Avg:
+			err = c.sum.setResult(c.n)
 		default:
 			if s.first.First(s.bags, tagged(&s.name, key, byte(i))); s.first.Valid() {
 				err = c.values.decode(tail(s.first.Item), c.Result)
@@ -270,17 +327,24 @@ func (s *grouping) store(key []byte, rows int64) (err error) {
 			}
 		}
 	}
-	if err != nil {
+	if err == nil {
+		s.result(s.out.row, s.key)
+	}
+	return err
+}
+
+// store computes the row of a key, and stores its state.
+func (s *grouping) store(key []byte, rows int64) (err error) {
+	if err = s.compute(key); err != nil {
 		return err
 	}
-	s.result(s.out.row, s.key)
 	if s.is, err = s.out.append(s.is, s.out.row); err != nil {
 		return err
 	}
 	to := s.groups.At(key)
 	*to = append(binary.AppendVarint(binary.AppendVarint((*to)[:0], rows), int64(len(s.is))), s.is...)
 	for i := range s.cells {
-		if *to = binary.AppendVarint(*to, s.cells[i].n); s.cells[i].sums() {
+		if *to = binary.AppendVarint(*to, s.cells[i].n); s.cells[i].sum != nil {
 			*to = s.cells[i].sum.append(*to)
 		}
 	}

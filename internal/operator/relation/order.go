@@ -1,21 +1,26 @@
 package relation
 
 import (
+	"encoding"
 	"encoding/binary"
 	"fmt"
 	"math"
+	"net/netip"
 	"reflect"
+	"slices"
 	"time"
 
+	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/operator"
 )
 
 // An Order appends bytes that sort as the values do. None of them is the beginning of another.
 type Order func(dst []byte, v operator.Ref) []byte
 
-// OrderOf returns the order of a type, or its reverse. As in PostgreSQL, NaN is the greatest number.
+// OrderOf returns the order of a type, or its reverse. As in PostgreSQL, NaN is the greatest number, and nil is
+// greater than all values.
 func OrderOf(t reflect.Type, reverse bool) (Order, error) {
-	o, err := orderOf(t)
+	o, err := orderOf(t, nil)
 	if err != nil || !reverse {
 		return o, err
 	}
@@ -31,7 +36,8 @@ func OrderOf(t reflect.Type, reverse bool) (Order, error) {
 
 const signBit = 1 << 63
 
-func orderOf(t reflect.Type) (Order, error) {
+// orderOf returns the order of a type that is a part of the types above.
+func orderOf(t reflect.Type, above []reflect.Type) (Order, error) {
 	word := func(of func(operator.Ref) uint64) (Order, error) {
 		return func(dst []byte, v operator.Ref) []byte { return binary.BigEndian.AppendUint64(dst, of(v)) }, nil
 	}
@@ -41,6 +47,10 @@ func orderOf(t reflect.Type) (Order, error) {
 			at := operator.As[time.Time](v)
 			return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(dst, uint64(at.Unix())^signBit), uint32(at.Nanosecond()))
 		}, nil
+	case t == decimalType:
+		return orderDecimal, nil
+	case t == reflect.TypeFor[netip.Addr]():
+		return orderAddress, nil
 	case zero.CanInt():
 		of := numberAt(t)
 		return word(func(v operator.Ref) uint64 { return of(v) ^ signBit })
@@ -51,10 +61,69 @@ func orderOf(t reflect.Type) (Order, error) {
 		return word(func(v operator.Ref) uint64 { return orderFloat(math.Float64frombits(of(v))) })
 	case t.Kind() == reflect.String, t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8:
 		return orderText, nil
+	case t.Kind() == reflect.Struct && hidesOrder(t):
+		return nil, fmt.Errorf("values of type %v have no order, since their private fields need not be ordered as they are: "+
+			"convert them, such as to a decimal.Decimal, a time or a struct of exported fields", t)
 	case t.Kind() == reflect.Struct, t.Kind() == reflect.Array:
-		return orderOfParts(t)
+		return orderOfParts(t, append(above, t))
+	case t.Kind() == reflect.Pointer && !slices.Contains(above, t) && !slices.ContainsFunc(above, hasPrivateFields):
+		return orderOfPointer(t, append(above, t))
 	}
 	return nil, fmt.Errorf("values of type %v have no order: take numbers, texts, times, truth values, or a struct of these", t)
+}
+
+func hasPrivateFields(t reflect.Type) bool {
+	if t.Kind() != reflect.Struct {
+		return false
+	}
+	for f := range t.Fields() {
+		if !f.IsExported() && !f.Anonymous && f.Name != "_" && f.Tag.Get("askback") != "-" {
+			return true
+		}
+	}
+	return false
+}
+
+// hidesOrder reports whether a struct has private fields that stand for a value which it writes itself, as the digits
+// and the scale of a library's decimal do. A single field, such as a number of cents, is taken for that value.
+func hidesOrder(t reflect.Type) bool {
+	if !hasPrivateFields(t) || t.NumField() == 1 && !isNumberAsText(t) {
+		return false
+	}
+	writesText := reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextMarshaler]())
+	// Private fields pass Check only if methods or a codec write them.
+	return writesText && codec.Declares(t, "MarshalText") || Check(t) == nil
+}
+
+// isNumberAsText reports whether the one field of a struct is a text, and the struct has the method by which numbers
+// are compared.
+func isNumberAsText(t reflect.Type) bool {
+	_, compares := reflect.PointerTo(t).MethodByName("Cmp")
+	return compares && t.Field(0).Type.Kind() == reflect.String
+}
+
+func orderOfPointer(t reflect.Type, above []reflect.Type) (Order, error) {
+	order, err := orderOf(t.Elem(), above)
+	if err != nil {
+		return nil, err
+	}
+	return func(dst []byte, v operator.Ref) []byte {
+		to := *operator.As[operator.Ref](v)
+		if to == nil {
+			return append(dst, 1)
+		}
+		return order(append(dst, 0), to)
+	}, nil
+}
+
+// orderAddress orders as netip.Addr.Compare does.
+func orderAddress(dst []byte, v operator.Ref) []byte {
+	address := operator.As[netip.Addr](v)
+	bits := address.As16()
+	dst = append(dst, byte(address.BitLen()))
+	dst = append(dst, bits[:]...)
+	dst = append(dst, address.Zone()...)
+	return append(dst, 0)
 }
 
 func orderFloat(f float64) uint64 {
@@ -77,7 +146,7 @@ func orderText(dst []byte, v operator.Ref) []byte {
 	return append(dst, 0, 1)
 }
 
-func orderOfParts(t reflect.Type) (Order, error) {
+func orderOfParts(t reflect.Type, above []reflect.Type) (Order, error) {
 	var parts []reflect.StructField
 	if t.Kind() == reflect.Struct {
 		for f := range t.Fields() {
@@ -91,7 +160,7 @@ func orderOfParts(t reflect.Type) (Order, error) {
 	orders := make([]Order, len(parts))
 	for i, p := range parts {
 		var err error
-		if orders[i], err = orderOf(p.Type); err != nil {
+		if orders[i], err = orderOf(p.Type, above); err != nil {
 			return nil, err
 		}
 	}

@@ -3,14 +3,20 @@ package relation
 import (
 	"bytes"
 	"cmp"
+	"database/sql"
+	"fmt"
 	"maps"
 	"math"
 	"math/big"
 	"math/rand/v2"
+	"net/netip"
 	"reflect"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/askback/askback/decimal"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/bag"
 	"github.com/askback/askback/internal/testkit/must"
@@ -110,5 +116,106 @@ func TestOrderOfBytesIsThatOfValues(t *testing.T) {
 	}
 	if orderFloat(math.NaN()) <= orderFloat(math.Inf(1)) || orderFloat(math.Copysign(0, -1)) != orderFloat(0) {
 		t.Error("NaN is not the greatest, or the zeros differ")
+	}
+}
+
+func randomDecimal(r *rand.Rand) decimal.Decimal {
+	if r.IntN(20) == 0 {
+		return specials[r.IntN(3)]
+	}
+	d := decimal.New(r.Int64N(41)-20, r.IntN(6)-2)
+	if r.IntN(10) == 0 {
+		return d.Add(decimal.New(r.Int64N(3)-1, -30))
+	}
+	return d
+}
+
+func TestOrderOfDecimalsAddressesAndNil(t *testing.T) {
+	type value struct {
+		Price   *decimal.Decimal
+		Address netip.Addr
+	}
+	r := random(t)
+	addresses := []string{"", "9.0.0.1", "10.0.0.1", "::1", "::ffff:9.0.0.1", "fe80::1", "fe80::1%a", "fe80::1%ab"}
+	draw := func() (v value) {
+		v.Address, _ = netip.ParseAddr(addresses[r.IntN(len(addresses))])
+		if r.IntN(8) > 0 {
+			v.Price = new(randomDecimal(r))
+		}
+		return v
+	}
+	order := must.Get(OrderOf(reflect.TypeFor[value](), false))
+	for range 50_000 {
+		a, b := draw(), draw()
+		want := a.Address.Compare(b.Address)
+		switch {
+		case a.Price != nil && b.Price != nil:
+			want = cmp.Or(a.Price.Cmp(*b.Price), want)
+		case a.Price != nil:
+			want = -1
+		case b.Price != nil:
+			want = 1
+		}
+		got := bytes.Compare(order(nil, operator.RefTo(&a)), order(nil, operator.RefTo(&b)))
+		if got != want {
+			t.Fatalf("%v and %v: got %d, want %d", a, b, got, want)
+		}
+	}
+}
+
+type (
+	scaled struct{ digits, scale int }
+	cents  struct{ n int64 }
+	chain  struct{ Next *chain }
+)
+
+func (s scaled) MarshalText() ([]byte, error) {
+	return fmt.Appendf(nil, "%de-%d", s.digits, s.scale), nil
+}
+func (c cents) MarshalText() ([]byte, error) { return fmt.Append(nil, c.n), nil }
+
+func TestPrivateFieldsAreAnOrderOnlyIfPlain(t *testing.T) {
+	type plain struct{ day, hour int }
+	type stamped struct {
+		time.Time
+		serial int
+	}
+	for _, v := range []any{plain{1, 2}, cents{}, stamped{serial: 1}, sql.NullTime{}} {
+		_, err := OrderOf(reflect.TypeOf(v), false)
+		if err != nil {
+			t.Errorf("%T: %v", v, err)
+		}
+	}
+	for _, v := range []any{scaled{}, &scaled{}, struct{ S scaled }{}, big.NewInt(1), big.NewRat(1, 2), chain{}, struct{ p *int }{nil}} {
+		_, err := OrderOf(reflect.TypeOf(v), false)
+		if err == nil || !strings.Contains(err.Error(), "order") {
+			t.Errorf("%T: got %v", v, err)
+		}
+	}
+}
+
+func TestSumOfDecimalsForgetsWhatLeaves(t *testing.T) {
+	r := random(t)
+	var present []decimal.Decimal
+	var stored reader
+	for range 5000 {
+		var s decimalSum
+		s.read(&stored)
+		if r.IntN(8) < len(present) {
+			i := r.IntN(len(present))
+			s.add(present[i], -2)
+			present = slices.Delete(present, i, i+1)
+		} else {
+			present = append(present, randomDecimal(r))
+			s.add(present[len(present)-1], 2)
+		}
+		var want decimal.Decimal
+		for _, d := range present {
+			want = want.Add(d).Add(d)
+		}
+		if s.value() != want {
+			t.Fatalf("twice %v: got %v, want %v", present, s.value(), want)
+		}
+		stored = s.append(nil)
 	}
 }

@@ -18,7 +18,7 @@ func TestDeclarationsThatAreRefused(t *testing.T) {
 		"read one stream of one task": func(in stream.Stream[edit]) { rowsOf(in.Parallel(2)) },
 		"its function is nil":         func(in stream.Stream[edit]) { table.Group(rowsOf(in), "g", row.key, table.Sum[row, int64](nil)) },
 		"take at least 1":             func(in stream.Stream[edit]) { table.Top(rowsOf(in), "t", 0, row.key, row.key) },
-		"have no order":               func(in stream.Stream[edit]) { table.Top(rowsOf(in), "t", 1, row.key, func(row) *int { return nil }) },
+		"have no order":               func(in stream.Stream[edit]) { table.Top(rowsOf(in), "t", 1, row.key, func(row) []int { return nil }) },
 		"so it has one":               func(in stream.Stream[edit]) { table.Changes(rowsOf(in), "c").Parallel(2) },
 		"its rows cannot be kept": func(in stream.Stream[edit]) {
 			table.Distinct(table.Map(rowsOf(in), "m", func(row) func() { return nil }), "d")
