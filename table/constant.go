@@ -2,10 +2,10 @@ package table
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/relation"
+	"github.com/askback/askback/internal/stored/meaning"
 	"github.com/askback/askback/stream"
 )
 
@@ -14,30 +14,24 @@ import (
 //
 //	rates := table.Constant(t, "rates", Rate{"DE", 19}, Rate{"FR", 20})
 func Constant[T any](t *stream.Topology, name string, rows ...T) Table[T] {
-	rows = slices.Clone(rows)
-	// The rows are derived from a base table of one row, so each deploy computes them anew.
-	seed := Load(stream.From(t, name+"-start", stream.Slice(true)), name+"-seed", func(bool) bool { return true })
-	all := FlatMap(seed, name+"-values", func(_ bool, out func(T)) {
-		for _, row := range rows {
-			out(row)
-		}
-	})
 	refs := make([]operator.Ref, len(rows))
 	for i := range rows {
 		refs[i] = operator.RefTo(&rows[i])
 	}
-	return Table[T]{handle: all.constant(name, refs)}
+	return Table[T]{handle: constant(t, &relation.Constant{Name: name, Types: typesOf[T]()}, refs)}
 }
 
-// constant adds the step that puts the rows into the plan. Under the same plan, tasks whose sources have all ended
-// would not run again.
-func (h handle) constant(name string, rows []operator.Ref) handle {
-	s := union(name, h)
-	s.Semantics = "constant rows"
-	sum, err := relation.Checksum(h.types.Row, rows)
-	if err != nil && len(s.Problems) == 0 {
-		s.reject("one of its rows cannot be kept: %v", err)
+func constant(t *stream.Topology, c *relation.Constant, rows []operator.Ref) handle {
+	empty := Load(stream.From(t, c.Name+"-start", stream.Slice[bool]()), c.Name+"-empty", func(bool) bool { return true })
+	s := step{Name: c.Name, Kind: meaning.TableConstant, Semantics: "constant rows", Make: c.Part}
+	s.Inputs = []operator.DeclaredInput{empty.items(c.Name+"-keys", bytesKey(), c.Itemizer)}
+	s.keeps(c.Row)
+	for i := 0; i < len(rows) && len(s.Problems) == 0; i++ {
+		if err := c.Add(rows[i]); err != nil {
+			s.reject("row %d cannot be kept: %v", i+1, err)
+		}
 	}
-	s.Rows += fmt.Sprint(" ", len(rows), " ", sum)
-	return s.table(h.types)
+	// Other rows make another plan. Under the same one, tasks whose sources have all ended would not run again.
+	s.Rows += fmt.Sprint(" ", c.Checksum)
+	return s.table(c.Types)
 }

@@ -28,7 +28,8 @@ func ranked[K, T, R any](in Table[T], name string, n int, group func(T) K, rank 
 	return Table[T]{handle: in.top(t, reflect.TypeFor[R](), greatest, group != nil && rank != nil)}
 }
 
-// Distinct returns the table that has each row once.
+// Distinct returns the table that has each row once. Of rows that differ only in the scale of decimals, such as 1.5
+// and 1.50, it has one.
 func Distinct[T any](in Table[T], name string) Table[T] {
 	return Table[T]{handle: in.top(relation.Top{Name: name, N: 1}, reflect.TypeFor[bool](), false, true)}
 }

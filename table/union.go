@@ -17,35 +17,34 @@ func Union[T any](name string, first Table[T], others ...Table[T]) Table[T] {
 	for _, t := range others {
 		tables = append(tables, t.handle)
 	}
-	return Table[T]{handle: union(name, tables...).table(first.types)}
+	return Table[T]{handle: union(name, tables)}
 }
 
-func union(name string, tables ...handle) *step {
-	s := &step{Name: name, Kind: meaning.TableUnion, Semantics: "union of tables"}
+func union(name string, tables []handle) handle {
+	u := relation.Union{Name: name, Types: tables[0].types, Tables: len(tables)}
+	s := step{Name: name, Kind: meaning.TableUnion, Semantics: "union of tables", Make: u.Part}
 	for i, t := range tables {
-		s.Inputs = append(s.Inputs, t.wholeRows(fmt.Sprintf("%s-%d-keys", name, i+1), 0))
+		s.Inputs = append(s.Inputs, t.items(fmt.Sprintf("%s-%d-keys", name, i+1), bytesKey(), u.Itemizer))
 	}
-	s.Make = relation.Union{Name: name, Types: tables[0].types, Tables: len(tables)}.Part
-	s.keeps(tables[0].types.Row)
-	return s
+	s.keeps(u.Row)
+	return s.table(u.Types)
 }
 
-// Except returns the table that has each row of left once, unless right has it. As in SQL, nil equals nil here.
+// Except returns the table that has each row of left once, unless right has it. Rows are equal as for Distinct, so nil
+// equals nil, as in SQL.
 func Except[T any](left, right Table[T], name string) Table[T] {
 	return Table[T]{handle: left.except(right.handle, name)}
 }
 
 func (h handle) except(right handle, name string) handle {
-	s := step{Name: name, Kind: meaning.TableExcept, Semantics: "distinct rows that another table lacks"}
-	s.Inputs = []operator.DeclaredInput{h.wholeRows(name+"-left", 0), right.wholeRows(name+"-right", 1)}
-	s.Make = relation.Except{Name: name, Types: h.types}.Part
-	s.keeps(h.types.Row)
-	return s.table(h.types)
-}
-
-// wholeRows is items for a step whose key is the row.
-func (h handle) wholeRows(name string, mark byte) operator.DeclaredInput {
-	return h.items(name, bytesKey(), func() relation.Itemizer { return relation.WholeRows(h.types.Row, mark) })
+	e := relation.Except{Name: name, Types: h.types}
+	s := step{Name: name, Kind: meaning.TableExcept, Semantics: "distinct rows that another table lacks", Make: e.Part}
+	s.Inputs = []operator.DeclaredInput{
+		h.items(name+"-left", bytesKey(), e.Left),
+		right.items(name+"-right", bytesKey(), e.Right),
+	}
+	s.keeps(e.Row)
+	return s.table(e.Types)
 }
 
 // bytesKey routes items whose keys no function of the user's has made.

@@ -21,15 +21,10 @@ type Top struct {
 
 // Itemizer returns that of one task. The data is the rank and the row, so the row's bytes break ties.
 func (t Top) Itemizer() Itemizer {
-	rows := newCoder(t.Row)
 	if t.Group == nil {
-		return func(key, data []byte, row operator.Ref) (_, _ []byte, err error) {
-			if data, err = rows.appendTail(data, row); err == nil {
-				key = append(key, tail(data)...)
-			}
-			return key, data, err
-		}
+		return distinctRows(t.Row)
 	}
+	rows := newCoder(t.Row)
 	keyer, rank := t.Group.Keyer(), t.Rank()
 	return func(key, data []byte, row operator.Ref) (_, _ []byte, err error) {
 		data, err = rows.appendTail(t.Order(data, rank(row)), row)

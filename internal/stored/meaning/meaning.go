@@ -124,16 +124,17 @@ const (
 	TableEnrich Kind = "table-enrich"
 	TableOutput Kind = "table-output"
 
-	TableUnion   Kind = "table-union"
-	TableExcept  Kind = "table-except"
-	TableOver    Kind = "table-over"
-	TableCompare Kind = "table-compare"
+	TableConstant Kind = "table-constant"
+	TableUnion    Kind = "table-union"
+	TableExcept   Kind = "table-except"
+	TableOver     Kind = "table-over"
+	TableCompare  Kind = "table-compare"
 )
 
 // Derived reports whether state of the kind follows from base tables, so that no savepoint has it.
 func (k Kind) Derived() bool {
 	switch k {
-	case TableJoin, TableGroup, TableTop, TableUnion, TableExcept, TableOver, TableCompare:
+	case TableJoin, TableGroup, TableTop, TableConstant, TableUnion, TableExcept, TableOver, TableCompare:
 		return true
 	}
 	return false

@@ -52,7 +52,8 @@ func replay(t *testing.T, changes []table.Change[row]) map[int]bag {
 			t.Fatalf("change %+v leaves %d rows, or is out of its order", c, now[c.Row])
 		}
 		if added = c.N > 0 && !c.Last; c.Last {
-			after[int(c.At.Sub(epoch)/time.Second)] = maps.Clone(now)
+			// A first round without edits has the time of the harness, which is before the epoch.
+			after[max(0, int(c.At.Sub(epoch)/time.Second))] = maps.Clone(now)
 		}
 	}
 	if n := len(changes); n > 0 && !changes[n-1].Last {
@@ -68,7 +69,7 @@ func TestRandomQueriesAfterEveryRound(t *testing.T) {
 		q := compose(seed, h.Topology(), in.Stream(), new(int64), 1+r.IntN(4), 0)
 		out := streamtest.Out(h, "out", table.Changes(q.table, "changes"))
 		log := transactions(r, 12, 1+r.IntN(12), 3+r.Int64N(10))
-		h.Start()
+		h.Settle() // the first round waits for constant tables
 		for _, e := range log {
 			in.Send(e)
 			disturb(h, r)
@@ -94,7 +95,7 @@ func TestRandomQueriesAcrossDeploys(t *testing.T) {
 		q := compose(seed, h.Topology(), in.Stream(), version, 1+r.IntN(4), 0)
 		out := streamtest.Out(h, "out", table.Changes(q.table, "changes"))
 		log := transactions(r, 12, 1+r.IntN(12), 3+r.Int64N(10))
-		h.Start()
+		h.Settle() // the first round waits for constant tables
 		results := [][]bag{q.results(log)}
 		for _, e := range log {
 			in.Send(e)

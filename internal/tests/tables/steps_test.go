@@ -3,12 +3,14 @@ package tables_test
 import (
 	"database/sql"
 	"maps"
+	"math/rand/v2"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/askback/askback"
+	"github.com/askback/askback/decimal"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/stream/streamtest"
 	"github.com/askback/askback/table"
@@ -75,19 +77,23 @@ func TestNullInKeys(t *testing.T) {
 }
 
 func TestRowsLeaveByTheClock(t *testing.T) {
-	streamtest.KillEverywhere(t, func(t testing.TB, h *streamtest.Harness) {
+	eachSeed(t, 50, func(t *testing.T, _ uint64, r *rand.Rand) {
+		h := streamtest.New(t, streamtest.WithTime(epoch))
 		in := streamtest.In[edit](h, "in")
 		now := table.Clock(h.Topology(), "now", 2*time.Second)
 		expiry := func(r row) time.Time { return epoch.Add(time.Duration(r.A) * time.Second) }
 		valid := table.Compare(rowsOf(in.Stream()), now, expiry, time.Time.UTC).Above("valid")
 		want := watch(t, h, "valid", table.Map(valid, "ids", row.key))
 		in.Send(edit{Row: row{A: 0}}, edit{Row: row{A: 1}}, edit{Row: row{A: 3}, Ends: true})
-		want(1, 3)
-		h.Advance(time.Second)
-		want(1, 3)
-		h.Advance(1500 * time.Millisecond)
-		want(3)
-	}, streamtest.WithTime(epoch))
+		tasks := h.Tasks()
+		for _, ids := range [][]int64{{1, 3}, {1, 3}, {3}, {3}, {}} {
+			h.Kill(tasks[r.IntN(len(tasks))])
+			disturb(h, r)
+			want(ids...)
+			h.KillAt(h.Steps()+1+r.IntN(100), tasks[r.IntN(len(tasks))])
+			h.Advance(1100 * time.Millisecond)
+		}
+	})
 }
 
 func TestMovedBoundCostsTheRowsThatCross(t *testing.T) {
@@ -162,4 +168,30 @@ func TestClockGoesThroughDeploys(t *testing.T) {
 		run.await(t, func() bool { return copied.shows(want) })
 		run.stop(t)
 	}
+}
+
+func TestDistinctRowsIgnoreTheScaleOfDecimals(t *testing.T) {
+	type priced struct {
+		Tags  []string
+		Price decimal.Decimal
+	}
+	h := streamtest.New(t)
+	in := streamtest.In[edit](h, "in")
+	prices := table.Map(rowsOf(in.Stream()), "prices", func(r row) priced {
+		return priced{[]string{"new"}, decimal.MustParse(r.C)}
+	})
+	texts := func(of table.Table[priced], name string) func(...string) {
+		return watch(t, h, name, table.Map(of, name+"-texts", func(p priced) string { return p.Price.Trim().String() }))
+	}
+	two := table.Constant(h.Topology(), "two", priced{[]string{"new"}, decimal.FromInt(2)})
+	distinct := texts(table.Distinct(prices, "distinct"), "distinct")
+	except := texts(table.Except(prices, two, "except"), "except")
+	in.Send(edit{Row: row{A: 1, C: "1.5"}}, edit{Row: row{A: 2, C: "1.50"}}, edit{Row: row{A: 3, C: "2.0"}, Ends: true})
+	for _, id := range []int64{1, 2} {
+		distinct("1.5", "2")
+		except("1.5")
+		in.Send(edit{Kind: remove, Row: row{A: id}, Ends: true})
+	}
+	distinct("2")
+	except()
 }
