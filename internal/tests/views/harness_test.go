@@ -26,6 +26,7 @@ import (
 // A view is one of testdata, written in Go. The job mirrors it into the table of its name in the schema "got".
 type view struct {
 	name    string
+	key     []string
 	declare func(shop, postgres.Config)
 }
 
@@ -34,7 +35,7 @@ var views []view
 // register adds a view. The fields of its rows are called like its columns, and key names those that identify a row.
 // All views share one job, so the names of their steps must differ.
 func register[T any](name string, query func(shop) table.Table[T], key ...string) {
-	views = append(views, view{name, func(s shop, c postgres.Config) {
+	views = append(views, view{name, key, func(s shop, c postgres.Config) {
 		c.Table = "got." + name
 		c.Key = key
 		table.To(query(s), "mirror-"+name, postgres.Mirror[T](c))
@@ -97,6 +98,9 @@ func newWorld(t *testing.T, views []view) *world {
 	w.exec("CREATE SCHEMA got")
 	for _, v := range views {
 		w.exec(fmt.Sprintf("CREATE TABLE got.%[1]s (LIKE public.%[1]s)", v.name))
+		if len(v.key) > 0 {
+			w.exec(fmt.Sprintf("CREATE UNIQUE INDEX ON got.%s (%s) NULLS NOT DISTINCT", v.name, strings.Join(v.key, ", ")))
+		}
 	}
 	return w
 }
