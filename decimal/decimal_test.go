@@ -60,9 +60,14 @@ func TestPanics(t *testing.T) {
 		"an imaginary root":    func() any { return one.Neg().Sqrt() },
 		"a sum that overflows": func() any { return huge.Add(one) },
 	} {
-		if outcome(f) != "error" {
-			t.Errorf("%s does not panic", name)
-		}
+		t.Run(name, func(t *testing.T) {
+			defer func() {
+				if recover() == nil {
+					t.Error("it does not panic")
+				}
+			}()
+			f()
+		})
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 type null struct {
 	of      reflect.Type // of the values that are not NULL
 	pointer bool         // nil is NULL
-	flagged bool         // a field tells, as Valid does in sql.Null; the value is the first field
+	flagged bool         // the last field tells, as Valid does in sql.Null
 	valid   uintptr      // the offset of that flag
 }
 
@@ -19,14 +19,19 @@ func nullOf(t reflect.Type) null {
 	if t.Kind() == reflect.Pointer {
 		return null{of: t.Elem(), pointer: true}
 	}
-	if t.Kind() != reflect.Struct || t.NumField() != 2 || !t.Implements(reflect.TypeFor[driver.Valuer]()) {
-		return null{of: t}
+	n := null{of: t}
+	if t.Kind() != reflect.Struct || t.NumField() < 2 || !t.Implements(reflect.TypeFor[driver.Valuer]()) {
+		return n
 	}
-	value, flag := t.Field(0), t.Field(1)
-	if flag.Name != "Valid" || flag.Type.Kind() != reflect.Bool || !value.IsExported() {
-		return null{of: t}
+	flag := t.Field(t.NumField() - 1)
+	if flag.Name != "Valid" || flag.Type.Kind() != reflect.Bool {
+		return n
 	}
-	return null{of: value.Type, flagged: true, valid: flag.Offset}
+	n.flagged, n.valid = true, flag.Offset
+	if t.NumField() == 2 {
+		n.of = t.Field(0).Type
+	}
+	return n
 }
 
 func (n *null) is(v operator.Ref) bool {

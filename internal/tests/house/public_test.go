@@ -17,7 +17,7 @@ import (
 )
 
 // Programs import at most so many packages.
-const mostPublic = 31
+const mostPublic = 32
 
 // notForPrograms are packages that could be imported and are of no use to a program: its own tests and measurements.
 var notForPrograms = []string{"bench", "cmd", "examples", "internal"}

@@ -1,4 +1,4 @@
-package decimal_test
+package decimals
 
 import (
 	"fmt"
