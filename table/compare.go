@@ -29,8 +29,8 @@ type compared struct {
 //
 // The step keeps all rows in their order. So when the bound moves, that costs as much as rows cross it.
 //
-// As in SQL, a nil value passes no bound, and no row passes if the bound is nil or its table is empty. If that table
-// has several rows, a row must pass the bound of any of them.
+// As in SQL, NULL passes no bound, and no row passes if the bound is NULL or its table is empty; see Aggregation for
+// the types that can be NULL. If that table has several rows, it is enough to pass the bound of one of them.
 func Compare[T, B, V any](rows Table[T], bounds Table[B], value func(T) V, bound func(B) V) Compared[T] {
 	return Compared[T]{c: compared{
 		rows:   rows.handle,
@@ -56,14 +56,10 @@ func (c Compared[T]) AtMost(name string) Table[T] { return Table[T]{handle: c.c.
 
 func (c compared) add(name, comparison string) handle {
 	s := step{Name: name, Kind: meaning.TableCompare, Semantics: "rows " + comparison + " a moving bound"}
-	if c.values.Kind() == reflect.Pointer {
-		c.values, c.value, c.bound = c.values.Elem(), indirect(c.value), indirect(c.bound)
-	}
-	order, err := relation.OrderOf(c.values, comparison[0] == '<')
+	r, err := relation.NewCompare(name, c.rows.types, c.values, comparison)
 	if err != nil {
 		s.reject("%v", err)
 	}
-	r := relation.Compare{Name: name, Types: c.rows.types, Order: order, Strict: len(comparison) == 1}
 	rows := c.rows.items(name+"-left", bytesKey(), func() relation.Itemizer { return r.Rows(c.value()) })
 	bounds := c.bounds.items(name+"-right", nil, func() relation.Itemizer { return r.Bounds(c.bound()) })
 	bounds.From, bounds.Global = bounds.From.(untyped).Broadcast(), false
@@ -71,12 +67,4 @@ func (c compared) add(name, comparison string) handle {
 	s.needs(c.has)
 	s.keeps(c.rows.types.Row)
 	return s.table(c.rows.types)
-}
-
-// indirect turns functions whose values are pointers into those that return the pointers themselves.
-func indirect(of func() func(operator.Ref) operator.Ref) func() func(operator.Ref) operator.Ref {
-	return func() func(operator.Ref) operator.Ref {
-		value := of()
-		return func(row operator.Ref) operator.Ref { return *operator.As[operator.Ref](value(row)) }
-	}
 }

@@ -14,7 +14,9 @@
 //   - A Table is a bag of rows. Rows are equal if their encodings are; see docs/values.md.
 //   - A base table has one row for each key, and is made from a stream: by Latest, by Load, or by
 //     From a Log. A connector may do that.
-//   - A derived table is computed from others: by Map, Filter, Join, Group, Top, Bottom or Distinct.
+//   - A derived table is computed from others: by Map, Filter, FlatMap, Join, Compare, Union,
+//     Except, Distinct, Group, Aggregate, Total, Top, Bottom or Over.
+//   - Constant and Clock make tables that no input changes.
 //   - A round is one or more whole transactions. Each step applies the net changes of a round at once.
 //   - A table leaves as a stream of Changes, or To a Mirror. Enrich joins a stream to it.
 //

@@ -2,6 +2,8 @@ package relation
 
 import (
 	"bytes"
+	"reflect"
+	"strings"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/operator"
@@ -11,41 +13,49 @@ import (
 // A Compare describes the rows of a table whose value comes after a bound, which another table has. Each task has some
 // of the rows, and all bounds.
 //
-// The key of an item is its value in the form of Order. The data of a row is 0 and the row. That of a bound is one
+// The key of an item is its value in the form of an Order. The data of a row is 0 and the row. That of a bound is one
 // byte: 0 if rows of its own value pass, and else 1. So a row passes if its key and data are not before those of the
 // first bound.
 type Compare struct {
-	Name string
+	name string
 	Types
-	Order  Order
-	Strict bool // a row whose value equals the bound does not pass
+	order  Order
+	null   null
+	strict bool // a row whose value equals the bound does not pass
 }
 
-// Rows returns the itemizer of the rows, in one task. Value returns nil for NULL.
+// NewCompare takes the type of the values, and one of the comparisons >, >=, < and <=.
+func NewCompare(name string, rows Types, values reflect.Type, comparison string) (c Compare, err error) {
+	c = Compare{name: name, Types: rows, null: nullOf(values), strict: !strings.HasSuffix(comparison, "=")}
+	c.order, err = OrderOf(c.null.of, strings.HasPrefix(comparison, "<"))
+	return c, err
+}
+
+// Rows returns the itemizer of the rows, in one task.
 func (c Compare) Rows(value func(row operator.Ref) operator.Ref) Itemizer {
 	rows := newCoder(c.Row)
 	return func(key, data []byte, row operator.Ref) (_, _ []byte, err error) {
 		v := value(row)
-		if v == nil {
+		if c.null.is(v) {
 			return key, data, nil
 		}
 		data, err = rows.appendTail(append(data, 0), row)
-		return c.Order(key, v), data, err
+		return c.order(key, c.null.value(v)), data, err
 	}
 }
 
 // Bounds is Rows for the bounds.
 func (c Compare) Bounds(value func(row operator.Ref) operator.Ref) Itemizer {
 	mark := byte(0)
-	if c.Strict {
+	if c.strict {
 		mark = 1
 	}
 	return func(key, data []byte, row operator.Ref) (_, _ []byte, _ error) {
 		v := value(row)
-		if v == nil {
+		if c.null.is(v) {
 			return key, data, nil
 		}
-		return c.Order(key, v), append(data, mark), nil
+		return c.order(key, c.null.value(v)), append(data, mark), nil
 	}
 }
 
@@ -63,7 +73,7 @@ type comparing struct {
 // Part returns the part of one task.
 func (c Compare) Part(x operator.Host) *operator.Part {
 	s := &comparing{x: x, out: newOutlet(x, c.Types), rows: []byte{0}, bounds: []byte{1}}
-	return (&derived{name: c.Name, x: x, kernel: s}).part(2)
+	return (&derived{name: c.name, x: x, kernel: s}).part(2)
 }
 
 func (s *comparing) open(ctx bolt.Context) (err error) {

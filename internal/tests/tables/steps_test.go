@@ -53,6 +53,7 @@ func TestNullInKeys(t *testing.T) {
 	byNull := ids(table.Join(rows, rows, null, null).Semi("null"), "null")
 	invalid := func(k sql.NullInt64) bool { return !k.Valid }
 	byKeyless := ids(table.Join(rows, rows, null, null).Keyless(invalid).Semi("keyless"), "keyless")
+	compared := ids(table.Compare(rows, rows, null, null).AtMost("compared"), "compared")
 	tops := ids(table.Top(rows, "top", 1, key, row.key), "top")
 	groups := table.Group(rows, "groups", key, table.Count[row]())
 	counts := watch(t, h, "counts", table.Map(groups, "flat", func(e stream.Entry[composite, int64]) [2]int64 {
@@ -68,6 +69,7 @@ func TestNullInKeys(t *testing.T) {
 	byPointer(3)
 	byNull(1, 2, 3)
 	byKeyless(3)
+	compared(3)
 	tops(2, 3)
 	counts([2]int64{-1, 2}, [2]int64{7, 1})
 	found := enriched.Values()

@@ -116,6 +116,7 @@ func (w *world) exec(statement string) {
 func (w *world) start() {
 	job := stream.New("views")
 	s := shopOf(postgres.Follow(job, "shop", postgres.FollowConfig{DSN: func() (string, error) { return w.dsn, nil }}))
+	s.job = job
 	for _, v := range w.views {
 		v.declare(s, postgres.Config{Open: func() (*sql.DB, error) { return sql.Open("pgx", w.dsn) }})
 	}

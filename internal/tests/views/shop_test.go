@@ -5,6 +5,7 @@ import (
 
 	"github.com/askback/askback/connect/postgres"
 	"github.com/askback/askback/decimal"
+	"github.com/askback/askback/stream"
 	"github.com/askback/askback/table"
 )
 
@@ -92,6 +93,7 @@ type (
 
 // A shop has the tables that views read.
 type shop struct {
+	job       *stream.Topology
 	customers table.Table[Customer]
 	products  table.Table[Product]
 	stock     table.Table[Stock]
