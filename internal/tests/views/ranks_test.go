@@ -1,7 +1,6 @@
 package views
 
 import (
-	"math"
 	"time"
 
 	"github.com/askback/askback/decimal"
@@ -23,8 +22,6 @@ func init() {
 func whole[T any](T) bool { return true }
 
 func dayOf(t time.Time) time.Time { return t.UTC().Truncate(24 * time.Hour) }
-
-func totalOf(o Order) decimal.Decimal { return o.Total }
 
 type LatestOrder struct {
 	CustomerID *int64
@@ -55,10 +52,10 @@ type Growth struct {
 
 func monthlyGrowth(s shop) table.Table[Growth] {
 	type month = stream.Entry[time.Time, decimal.Decimal]
-	kept := table.Filter(s.orders, "growth-kept", func(o Order) bool { return o.Status != "cancelled" })
+	kept := table.Filter(s.orders, "growth-kept", Order.stands)
 	months := table.Group(kept, "growth-months", func(o Order) time.Time {
 		return dayOf(o.PlacedAt).AddDate(0, 0, 1-o.PlacedAt.UTC().Day())
-	}, table.Sum(totalOf))
+	}, table.Sum(Order.total))
 	return table.Over(months, "growth", whole, func(m month) time.Time { return m.Key },
 		func(months []month, out func(Growth)) {
 			var last Growth
@@ -124,8 +121,8 @@ type (
 func orderDocuments(s shop) table.Table[OrderDocument] {
 	type named = table.Pair[Item, Product]
 	type line = table.Pair[Order, named]
-	items := table.Join(s.items, s.products, func(i Item) int64 { return i.ProductID },
-		func(p Product) int64 { return p.ID }).Inner("documents-items")
+	items := table.Join(s.items, s.products, func(i Item) int64 { return i.ProductID }, Product.id).
+		Inner("documents-items")
 	lines := table.Join(s.orders, items, func(o Order) int64 { return o.ID },
 		func(i named) int64 { return i.Left.OrderID }).Inner("documents-lines")
 	return table.Over(lines, "documents", func(l line) int64 { return l.Left.ID },
@@ -148,11 +145,11 @@ type Typical struct {
 
 func typicalOrder(s shop) table.Table[Typical] {
 	known := table.Filter(s.orders, "typical-known", func(o Order) bool { return o.Channel != nil })
-	return table.Over(known, "typical", func(o Order) string { return *o.Channel }, totalOf,
+	return table.Over(known, "typical", func(o Order) string { return *o.Channel }, Order.total,
 		func(orders []Order, out func(Typical)) {
 			n := len(orders)
 			low, high := orders[(n-1)/2].Total.Float64(), orders[n/2].Total.Float64()
-			out(Typical{*orders[0].Channel, math.FMA(high-low, 0.5, low), deviation(orders)})
+			out(Typical{*orders[0].Channel, low + (high-low)/2, deviation(orders)})
 		})
 }
 

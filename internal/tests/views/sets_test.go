@@ -55,7 +55,7 @@ type Booking struct {
 
 func ledger(s shop) table.Table[Booking] {
 	charges := table.FlatMap(s.orders, "ledger-charges", func(o Order, out func(Booking)) {
-		if o.Status != "cancelled" {
+		if o.stands() {
 			out(Booking{dayOf(o.PlacedAt), "charge", o.CustomerID, o.Total})
 		}
 	})
@@ -81,18 +81,18 @@ type Complaint struct {
 func complaints(s shop) table.Table[Complaint] {
 	type about = table.Pair[Review, Product]
 	bad := table.Filter(s.reviews, "complaints-bad", func(r Review) bool {
-		body := orElse(r.Body, "")
-		return orElse(r.Stars, 5) <= 2 || strings.Contains(strings.ToLower(body), "broken") ||
+		body := valueOr(r.Body, "")
+		return valueOr(r.Stars, 5) <= 2 || strings.Contains(strings.ToLower(body), "broken") ||
 			strings.Contains(body, "refund")
 	})
-	named := table.Join(bad, s.products, func(r Review) int64 { return r.ProductID },
-		func(p Product) int64 { return p.ID }).Inner("complaints-named")
-	signed := table.Join(named, s.customers, func(a about) *int64 { return a.Left.CustomerID },
-		func(c Customer) *int64 { return &c.ID }).Left("complaints-signed")
+	named := table.Join(bad, s.products, func(r Review) int64 { return r.ProductID }, Product.id).
+		Inner("complaints-named")
+	signed := table.Join(named, s.customers, func(a about) *int64 { return a.Left.CustomerID }, Customer.ref).
+		Left("complaints-signed")
 	return table.Map(signed, "complaints", func(p table.Pair[about, Customer]) Complaint {
 		r := p.Left.Left
-		body := []rune(orElse(r.Body, ""))
-		_, domain, _ := strings.Cut(orElse(p.Right.Email, ""), "@")
+		body := []rune(valueOr(r.Body, ""))
+		_, domain, _ := strings.Cut(valueOr(p.Right.Email, ""), "@")
 		return Complaint{
 			ID: r.ID, Product: p.Left.Right.Name, Stars: r.Stars,
 			Characters: table.OrNil(int64(len(body)), r.Body != nil),
@@ -109,8 +109,8 @@ type Colour struct {
 
 func coloursOnOffer(s shop) table.Table[Colour] {
 	return table.Distinct(table.FlatMap(s.products, "colours-offered", func(p Product, out func(Colour)) {
-		a := orElse(p.Attributes, Attributes{})
-		if p.Active && (orElse(a.Warranty, 0) >= 24 || slices.Contains(p.Tags, "eco")) {
+		a := valueOr(p.Attributes, Attributes{})
+		if p.Active && (valueOr(a.Warranty, 0) >= 24 || slices.Contains(p.Tags, "eco")) {
 			out(Colour{p.CategoryID, a.Colour})
 		}
 	}), "colours")
@@ -124,8 +124,7 @@ type Subtotal struct {
 
 func salesSubtotals(s shop) table.Table[Subtotal] {
 	type part = stream.Entry[Subtotal, *decimal.Decimal]
-	sales := table.Join(s.orders, s.customers, func(o Order) *int64 { return o.CustomerID },
-		func(c Customer) *int64 { return &c.ID }).Left("subtotals-sales")
+	sales := table.Join(s.orders, s.customers, Order.customer, Customer.ref).Left("subtotals-sales")
 	parts := table.FlatMap(sales, "subtotals-parts", func(p table.Pair[Order, Customer], out func(part)) {
 		out(part{Key: Subtotal{Country: p.Right.Country, Channel: p.Left.Channel}, Value: &p.Left.Total})
 		out(part{Key: Subtotal{Country: p.Right.Country, Level: 1}, Value: &p.Left.Total})
@@ -134,7 +133,7 @@ func salesSubtotals(s shop) table.Table[Subtotal] {
 		func(r *Subtotal) table.Fields[part] {
 			return table.Fields[part]{table.Sum(func(p part) *decimal.Decimal { return p.Value }).Into(&r.Revenue)}
 		})
-	all := table.Total(s.orders, "subtotals-all", table.Then(table.Nullable(table.Sum(totalOf)),
+	all := table.Total(s.orders, "subtotals-all", table.Then(table.Nullable(table.Sum(Order.total)),
 		func(sum *decimal.Decimal) Subtotal { return Subtotal{Level: 3, Revenue: sum} }))
 	return table.Union("subtotals", sums, all)
 }

@@ -19,9 +19,6 @@ func init() {
 	register("campaign_results", campaignResults, "id")
 }
 
-// orElse is coalesce.
-func orElse[T any](v *T, other T) T { return *cmp.Or(v, &other) }
-
 type BusyHour struct{ Weekday, Hour, Orders int64 }
 
 func busyHours(s shop) table.Table[BusyHour] {
@@ -48,7 +45,7 @@ func carrierTimes(s shop) table.Table[CarrierTimes] {
 	seconds := table.Avg(func(s Shipment) decimal.Decimal { return decimal.New(took(s).Microseconds(), 6) })
 	hours := table.Then(seconds, func(d decimal.Decimal) decimal.Decimal { return d.Div(decimal.FromInt(3600)).Round(1) })
 	return table.Aggregate(s.shipments, "carriers",
-		func(s Shipment) CarrierTimes { return CarrierTimes{Carrier: orElse(s.Carrier, "unknown")} },
+		func(s Shipment) CarrierTimes { return CarrierTimes{Carrier: valueOr(s.Carrier, "unknown")} },
 		func(r *CarrierTimes) table.Fields[Shipment] {
 			return table.Fields[Shipment]{
 				table.Count[Shipment]().Into(&r.Parcels),
@@ -67,12 +64,12 @@ type RecentTrade struct {
 }
 
 func last30Days(s shop) table.Table[RecentTrade] {
-	recent := table.Compare(s.orders, s.calendar, func(o Order) time.Time { return o.PlacedAt },
+	recent := table.Compare(s.orders, s.calendar, Order.placed,
 		func(c Calendar) time.Time { return c.Today.AddDate(0, 0, -30) }).AtLeast("recent")
 	return table.Aggregate(recent, "recent-trade",
-		func(o Order) RecentTrade { return RecentTrade{Channel: orElse(o.Channel, "other")} },
+		func(o Order) RecentTrade { return RecentTrade{Channel: valueOr(o.Channel, "other")} },
 		func(r *RecentTrade) table.Fields[Order] {
-			return table.Fields[Order]{table.Count[Order]().Into(&r.Orders), table.Sum(totalOf).Into(&r.Revenue)}
+			return table.Fields[Order]{table.Count[Order]().Into(&r.Orders), table.Sum(Order.total).Into(&r.Revenue)}
 		})
 }
 
@@ -90,7 +87,7 @@ func campaignResults(s shop) table.Table[CampaignResult] {
 	}).Left("campaign-sales")
 	total := func(s sale) *decimal.Decimal { return table.OrNil(s.Right.Total, s.HasRight) }
 	coupon := func(s sale) *string {
-		code := strings.ToUpper(orElse(s.Right.Coupon, ""))
+		code := strings.ToUpper(valueOr(s.Right.Coupon, ""))
 		return table.OrNil(code, code != "")
 	}
 	return table.Aggregate(sales, "campaign-results",
