@@ -42,7 +42,7 @@ func register[T any](name string, query func(shop) table.Table[T], key ...string
 	}})
 }
 
-// Run some of the views by -run 'TestViews/headline|low_stock'.
+// Run some of the views by -run 'TestViews/(headline|low_stock)'.
 func TestViewsEqualPostgreSQL(t *testing.T) {
 	suite.System(t)
 	var chosen []view
@@ -102,6 +102,8 @@ func newWorld(t *testing.T, views []view) *world {
 			w.exec(fmt.Sprintf("CREATE UNIQUE INDEX ON got.%s (%s) NULLS NOT DISTINCT", v.name, strings.Join(v.key, ", ")))
 		}
 	}
+	// The mirror would fail at a result that shows half a transaction.
+	w.exec("ALTER TABLE IF EXISTS got.books_balance ADD CHECK (difference = 0)")
 	return w
 }
 
