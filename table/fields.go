@@ -121,7 +121,7 @@ func checkFields(r reflect.Value, fields []field) error {
 		case f.cells == nil:
 			return errors.New("the function of one of its aggregations is nil: give one")
 		case f.at-r.Pointer() >= r.Type().Elem().Size():
-			return errors.New("a result goes Into something outside the row: give the address of a field, such as &r.Sum")
+			return errors.New("a result goes Into something outside the row: give a field's address, such as &r.Sum")
 		case slices.ContainsFunc(fields[:i], func(before field) bool { return before.at == f.at }):
 			return errors.New("two results go Into one field: give each its own")
 		}

@@ -13,8 +13,8 @@ import (
 
 // An Aggregation computes a result of type V from the rows of a group.
 //
-// As in SQL, it leaves out values that are NULL: a nil pointer, or one of the types like sql.Null that is not Valid. The
-// result of no values is the zero value, which for these types is NULL; for others see Nullable.
+// As in SQL, it leaves out values that are NULL: a nil pointer, or one of the types like sql.Null that is not Valid.
+// The result of no values is the zero value, which for these types is NULL; for others see Nullable.
 type Aggregation[T, V any] struct {
 	// cells appends those of one task, and returns the function that reads their result. It is nil
 	// if a function of the user's was.
@@ -31,7 +31,8 @@ func Group[K, T, V any](in Table[T], name string, key func(T) K, a Aggregation[T
 		result := a.cells(&cells)
 		scaled := relation.ScaledKey(&cells, operator.TypeOf[K](), valueOf(key))
 		return cells, func(row, key operator.Ref) {
-			*operator.As[stream.Entry[K, V]](row) = stream.Entry[K, V]{Key: *operator.As[K](scaled(key)), Value: result()}
+			entry := stream.Entry[K, V]{Key: *operator.As[K](scaled(key)), Value: result()}
+			*operator.As[stream.Entry[K, V]](row) = entry
 		}
 	}
 	return Table[stream.Entry[K, V]]{handle: in.group(g, key != nil && a.cells != nil)}
@@ -42,7 +43,8 @@ func Group[K, T, V any](in Table[T], name string, key func(T) K, a Aggregation[T
 //
 //	revenue := table.Total(sales, "revenue", table.Sum(cents))
 func Total[T, V any](in Table[T], name string, a Aggregation[T, V]) Table[V] {
-	g := relation.Group{Name: name, Key: operator.KeyBy(func(T) bool { return false }), Results: typesOf[V](), Total: true}
+	oneKey := operator.KeyBy(func(T) bool { return false })
+	g := relation.Group{Name: name, Key: oneKey, Results: typesOf[V](), Total: true}
 	g.Cells = func() (cells []relation.Cell, _ func(row, key operator.Ref)) {
 		result := a.cells(&cells)
 		return cells, func(row, _ operator.Ref) { *operator.As[V](row) = result() }

@@ -309,7 +309,7 @@ func (s *grouping) add(c *changes) bool {
 	return true
 }
 
-// compute sets the row of a key from its cells. Only here can a sum overflow, and do the user's functions of results run.
+// compute sets the row of a key from its cells. Here a sum may overflow, and the user's functions of results run.
 func (s *grouping) compute(key []byte) (err error) {
 	for i := 0; i < len(s.cells) && err == nil; i++ {
 		c := &s.cells[i]

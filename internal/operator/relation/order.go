@@ -62,14 +62,15 @@ func orderOf(t reflect.Type, above []reflect.Type) (Order, error) {
 	case t.Kind() == reflect.String, t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8:
 		return orderText, nil
 	case t.Kind() == reflect.Struct && hidesOrder(t):
-		return nil, fmt.Errorf("values of type %v have no order, since their private fields need not be ordered as they are: "+
-			"convert them, such as to a decimal.Decimal, a time or a struct of exported fields", t)
+		return nil, fmt.Errorf("values of type %v have no order, since their fields are private: "+
+			"convert them to a decimal.Decimal, a time or a struct of exported fields", t)
 	case t.Kind() == reflect.Struct, t.Kind() == reflect.Array:
 		return orderOfParts(t, append(above, t))
 	case t.Kind() == reflect.Pointer && !slices.Contains(above, t) && !slices.ContainsFunc(above, hasPrivateFields):
 		return orderOfPointer(t, append(above, t))
 	}
-	return nil, fmt.Errorf("values of type %v have no order: take numbers, texts, times, truth values, or a struct of these", t)
+	return nil, fmt.Errorf("values of type %v have no order: "+
+		"take numbers, decimal.Decimal, texts, times, truth values, or a struct of these", t)
 }
 
 func hasPrivateFields(t reflect.Type) bool {

@@ -11,7 +11,7 @@ import (
 // ScaledKey gives the decimals in the key of a group their scale back, which their encoding drops so that 1.5 and 1.50
 // are one key. If keys have decimals, it appends a cell that keeps those keys which lose zeros. The function that it
 // returns replaces a decoded key by one as a row of the group has it.
-func ScaledKey(to *[]Cell, keys *operator.Type, of func(row operator.Ref) operator.Ref) func(operator.Ref) operator.Ref {
+func ScaledKey(to *[]Cell, keys *operator.Type, of func(operator.Ref) operator.Ref) func(operator.Ref) operator.Ref {
 	each := decimalsOf(keys.Type, nil)
 	if each == nil {
 		return func(key operator.Ref) operator.Ref { return key }

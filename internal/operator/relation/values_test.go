@@ -186,7 +186,9 @@ func TestPrivateFieldsAreAnOrderOnlyIfPlain(t *testing.T) {
 			t.Errorf("%T: %v", v, err)
 		}
 	}
-	for _, v := range []any{scaled{}, &scaled{}, struct{ S scaled }{}, big.NewInt(1), big.NewRat(1, 2), chain{}, struct{ p *int }{nil}} {
+	for _, v := range []any{
+		scaled{}, &scaled{}, struct{ S scaled }{}, big.NewInt(1), big.NewRat(1, 2), chain{}, struct{ p *int }{nil},
+	} {
 		_, err := OrderOf(reflect.TypeOf(v), false)
 		if err == nil || !strings.Contains(err.Error(), "order") {
 			t.Errorf("%T: got %v", v, err)

@@ -33,7 +33,8 @@ func TestKeysAndStateOfStreamsSurviveKills(t *testing.T) {
 		sums := streamtest.Out(h, "sums-out", stream.Reduce(byPrice, "sums", func(a, b sale) sale {
 			return sale{b.ID, a.Price.Add(b.Price)}
 		}).Parallel(2))
-		prices := streamtest.Out(h, "prices-out", stream.AggregateLast(byPrice, "prices", 3, 3, stream.Distinct(sale.price)))
+		different := stream.AggregateLast(byPrice, "prices", 3, 3, stream.Distinct(sale.price))
+		prices := streamtest.Out(h, "prices-out", different)
 		for _, s := range sales {
 			in.Send(s)
 			h.Checkpoint()

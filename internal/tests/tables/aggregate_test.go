@@ -140,10 +140,11 @@ func TestEqualDecimalsAreOneGroupThatKeepsAScale(t *testing.T) {
 }
 
 func TestEqualDecimalsJoinAndRankByValue(t *testing.T) {
-	c := catalogueOf(t, func(articles table.Table[article]) table.Table[[2]int] {
+	type ids = [2]int
+	c := catalogueOf(t, func(articles table.Table[article]) table.Table[ids] {
 		dearest := table.Top(articles, "dearest", 1, func(article) bool { return true }, article.price)
 		pairs := table.Join(dearest, articles, article.price, article.price).Inner("pairs")
-		return table.Map(pairs, "ids", func(p table.Pair[article, article]) [2]int { return [2]int{p.Left.ID, p.Right.ID} })
+		return table.Map(pairs, "ids", func(p table.Pair[article, article]) ids { return ids{p.Left.ID, p.Right.ID} })
 	})
 	c.shows("[1,1] [1,2]", pricedAt(1, "20.5"), pricedAt(2, "20.50"), pricedAt(3, "9.99"))
 }
@@ -164,7 +165,8 @@ func TestAggregationsThatAreRefused(t *testing.T) {
 			return table.Fields[article]{table.Sum[article, int64](nil).Into(&r.A)}
 		},
 		"take Avg": func(r *result) table.Fields[article] {
-			return table.Fields[article]{table.Then(table.Mean(article.price), func(float64) int64 { return 0 }).Into(&r.A)}
+			mean := table.Mean(article.price)
+			return table.Fields[article]{table.Then(mean, func(float64) int64 { return 0 }).Into(&r.A)}
 		},
 		"cannot be added": func(r *result) table.Fields[article] {
 			texts := table.Sum(func(article) string { return "" })
@@ -172,7 +174,7 @@ func TestAggregationsThatAreRefused(t *testing.T) {
 		},
 	} {
 		top := stream.New("refused")
-		articles := table.Load(stream.From(top, "in", stream.Slice(article{})), "articles", func(a article) int { return a.ID })
+		articles := table.Load(stream.From(top, "in", stream.Slice(article{})), "articles", article.stock)
 		table.Total(articles, "total", table.Fill(fields))
 		_, err := askback.Plan(top)
 		if err == nil || !strings.Contains(err.Error(), want) {

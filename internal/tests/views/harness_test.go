@@ -99,7 +99,8 @@ func newWorld(t *testing.T, views []view) *world {
 	for _, v := range views {
 		w.exec(fmt.Sprintf("CREATE TABLE got.%[1]s (LIKE public.%[1]s)", v.name))
 		if len(v.key) > 0 {
-			w.exec(fmt.Sprintf("CREATE UNIQUE INDEX ON got.%s (%s) NULLS NOT DISTINCT", v.name, strings.Join(v.key, ", ")))
+			key := strings.Join(v.key, ", ")
+			w.exec(fmt.Sprintf("CREATE UNIQUE INDEX ON got.%s (%s) NULLS NOT DISTINCT", v.name, key))
 		}
 	}
 	// The mirror would fail at a result that shows half a transaction.
@@ -177,7 +178,8 @@ func (w *world) agrees(when string) {
 // differences returns some rows in which a mirror differs from its view. It compares texts, so scales count too.
 func (w *world) differences(name string) (lines []string) {
 	rows, err := w.db.Query(fmt.Sprintf(`
-		WITH want AS (SELECT ROW(v.*)::text AS r FROM public.%[1]s v), got AS (SELECT ROW(v.*)::text AS r FROM got.%[1]s v)
+		WITH want AS (SELECT ROW(v.*)::text AS r FROM public.%[1]s v),
+			got AS (SELECT ROW(v.*)::text AS r FROM got.%[1]s v)
 		(SELECT '%[1]s lacks ' || r FROM (TABLE want EXCEPT ALL TABLE got) d ORDER BY 1 LIMIT 3) UNION ALL
 		(SELECT '%[1]s has   ' || r FROM (TABLE got EXCEPT ALL TABLE want) d ORDER BY 1 LIMIT 3)`, name))
 	must.Do(w, err)

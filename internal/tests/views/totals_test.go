@@ -156,7 +156,8 @@ type BestSeller struct {
 func bestSellers(s shop) table.Table[BestSeller] {
 	type sale = table.Pair[Product, Item]
 	sales := table.Join(s.products, s.items, Product.id, func(i Item) int64 { return i.ProductID }).Inner("07-sales")
-	sold := table.Aggregate(sales, "07-sold", func(p sale) BestSeller { return BestSeller{ID: p.Left.ID, Name: p.Left.Name} },
+	sold := table.Aggregate(sales, "07-sold",
+		func(p sale) BestSeller { return BestSeller{ID: p.Left.ID, Name: p.Left.Name} },
 		func(r *BestSeller) table.Fields[sale] {
 			return table.Fields[sale]{table.Sum(func(p sale) int64 { return p.Right.Quantity }).Into(&r.Units)}
 		})
@@ -201,7 +202,8 @@ func lowStock(s shop) table.Table[LowStock] {
 	type shelf = table.Pair[Product, Stock]
 	active := table.Filter(s.products, "10-active", Product.onSale)
 	shelves := table.Join(active, s.stock, Product.id, Stock.product).Inner("10-shelves")
-	all := table.Aggregate(shelves, "10-all", func(p shelf) LowStock { return LowStock{ID: p.Left.ID, Name: p.Left.Name} },
+	all := table.Aggregate(shelves, "10-all",
+		func(p shelf) LowStock { return LowStock{ID: p.Left.ID, Name: p.Left.Name} },
 		func(r *LowStock) table.Fields[shelf] {
 			return table.Fields[shelf]{
 				table.Sum(func(p shelf) int64 { return p.Right.Quantity }).Into(&r.OnHand),
@@ -224,7 +226,8 @@ func warehouseValue(s shop) table.Table[WarehouseValue] {
 	shelves := table.Join(s.stock, s.products, Stock.product, Product.id).Inner("11-shelves")
 	value := table.Sum(func(p shelf) decimal.Decimal { return p.Right.Cost.Mul(decimal.FromInt(p.Left.Quantity)) })
 	weight := table.Sum(func(p shelf) float64 { return *p.Right.WeightKg * float64(p.Left.Quantity) })
-	return table.Aggregate(shelves, "11", func(p shelf) WarehouseValue { return WarehouseValue{Warehouse: p.Left.Warehouse} },
+	return table.Aggregate(shelves, "11",
+		func(p shelf) WarehouseValue { return WarehouseValue{Warehouse: p.Left.Warehouse} },
 		func(r *WarehouseValue) table.Fields[shelf] {
 			return table.Fields[shelf]{
 				table.Nullable(value).Where(func(p shelf) bool { return p.Right.Cost != nil }).Into(&r.Value),
