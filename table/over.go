@@ -19,7 +19,7 @@ import (
 //
 // F is called again in each round that changes the group, so a change costs as much as the group has rows, and the
 // group must fit into memory. Only the results that differ are passed on. F must be deterministic. It may change the
-// slice, and must not keep it.
+// slice, and must not keep it. If it panics, results stay at their last good round until the group is corrected.
 func Over[K, T, R, U any](
 	in Table[T], name string, group func(T) K, rank func(T) R, f func(rows []T, out func(U)),
 ) Table[U] {

@@ -87,7 +87,8 @@ func (j Join) Part(x operator.Host) *operator.Part {
 	for i, side := range j.Sides {
 		s.rows[i], s.read[i] = newCoder(side.Row), side.Row.Make()
 	}
-	return (&derived{name: j.Name, x: x, kernel: s}).part(2)
+	s.step = &derived{name: j.Name, x: x, kernel: s}
+	return s.step.part(2)
 }
 
 func (s *joining) open(ctx bolt.Context) (err error) {

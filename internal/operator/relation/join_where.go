@@ -1,8 +1,11 @@
 package relation
 
+import "github.com/askback/askback/bolt"
+
 // A residual is what a join with a condition needs. The rows of a key then differ in their partners. So a side that
 // emits rows alone has a second bag for each key, in which the weight of a row is the number of its partners.
 type residual struct {
+	step    *derived
 	counts  [2][]byte // name those bags of the present key
 	singles [2]net    // the changes of the rows that are emitted alone
 }
@@ -49,7 +52,7 @@ func (s *joining) changeWhere(c *changes) error {
 	if err := s.rows[side].decode(row, s.read[side]); err != nil {
 		return err
 	}
-	partners, err := s.meet(side, c.n)
+	partners, err := s.meet(side, row, c.n)
 	if err != nil || !s.counted(side) {
 		return err
 	}
@@ -73,14 +76,20 @@ func (s *joining) changeWhere(c *changes) error {
 func (s *joining) counted(side int) bool { return s.Sides[side].Outer || s.Sides[side].Matched }
 
 // meet applies the change of the row that has been read of a side to its partners, and returns their number.
-func (s *joining) meet(side int, n int64) (partners int64, err error) {
+func (s *joining) meet(side int, changed []byte, n int64) (partners int64, err error) {
 	other := 1 - side
 	for s.other.First(s.bags, s.names[other]); s.other.Valid() && !s.x.Failed(); s.other.Next() {
 		row, weight := s.other.Item, s.other.Weight
 		if err := s.rows[other].decode(row, s.read[other]); err != nil {
 			return 0, err
 		}
-		if !s.Where(s.read[0], s.read[1]) {
+		holds, why := s.holds()
+		if why != nil {
+			var pair [2][]byte
+			pair[side], pair[other] = changed, row
+			s.step.fault(s.faultOf(pair, why), n*weight, s.round)
+		}
+		if !holds {
 			continue
 		}
 		partners += weight
@@ -100,4 +109,16 @@ func (s *joining) meet(side int, n int64) (partners int64, err error) {
 		}
 	}
 	return partners, nil
+}
+
+// holds calls the condition with the rows that have been read.
+func (s *joining) holds() (holds bool, err error) {
+	defer caught(s.x, &err)
+	return s.Where(s.read[0], s.read[1]), nil
+}
+
+// faultOf returns the fault that stands for the pair that has been read. It is taken back with either row.
+func (s *joining) faultOf(pair [2][]byte, why error) *Fault {
+	rows := s.rows[0].Summary(s.read[0]) + " with " + s.rows[1].Summary(s.read[1])
+	return newFault(&bolt.TupleError{Step: s.Name, Tuple: rows, Err: why}, s.Name, pair[0], pair[1])
 }

@@ -1,6 +1,8 @@
 package relation
 
 import (
+	"fmt"
+
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/bag"
@@ -25,31 +27,36 @@ type GroupFunction struct {
 	Call func()
 }
 
-// A recomputing is one task of an Over. A group has two bags: its rows, and the results that were emitted.
+// A recomputing is one task of an Over. A group has three bags: its rows, the results that were emitted, and the fault
+// that was emitted in their place.
 type recomputing struct {
+	step     *derived
+	faults   faults
 	x        operator.Host
 	out      outlet
 	coder    *coder
 	function GroupFunction
 	bags     *bag.Bags
 
-	rows, emitted []byte // name the bags of the present key
-	at            bag.Cursor
-	group         net // a copy of its rows, which the decoded ones may refer to
-	differences   net
-	result        []byte
-	err           error // of encoding a result
+	rows, emitted, failed []byte // name the bags of the present key
+	at                    bag.Cursor
+	group                 net // a copy of its rows, which the decoded ones may refer to
+	differences           net
+	result                []byte
+	err                   error // of encoding a result
 }
 
 // Part returns the part of one task.
 func (o Over) Part(x operator.Host) *operator.Part {
 	s := &recomputing{x: x, out: newOutlet(x, o.Results), coder: newCoder(o.Row)}
 	s.function = o.Function(s.take)
-	return (&derived{name: o.Name, x: x, kernel: s}).part(1)
+	s.step = &derived{name: o.Name, x: x, kernel: s}
+	return s.step.part(1)
 }
 
 func (s *recomputing) open(ctx bolt.Context) (err error) {
 	s.bags, err = bag.Open(ctx, "rows", nodeSize(s.x, storedNode))
+	s.faults.bags = s.bags
 	return err
 }
 
@@ -73,7 +80,8 @@ func (s *recomputing) applyKey(c *changes) error {
 		}
 	}
 	s.differences.reset()
-	if err := s.compute(); err != nil {
+	s.takeFaultBack(c)
+	if err := s.compute(c); err != nil {
 		return err
 	}
 	for s.at.First(s.bags, s.emitted); s.at.Valid(); s.at.Next() {
@@ -89,8 +97,18 @@ func (s *recomputing) applyKey(c *changes) error {
 	return nil
 }
 
-// compute adds the results of the present group to the differences.
-func (s *recomputing) compute() error {
+func (s *recomputing) takeFaultBack(c *changes) {
+	if s.bags.Empty(tagged(&s.failed, c.key, 2)) {
+		return
+	}
+	for fault, n := range s.faults.all(s.failed) {
+		s.step.fault(fault, -n, c.round)
+	}
+	s.bags.Clear(s.failed)
+}
+
+// compute adds the results of the present group to the differences, or emits its fault.
+func (s *recomputing) compute(c *changes) error {
 	s.group.reset()
 	size := 0
 	for s.at.First(s.bags, s.rows); s.at.Valid(); s.at.Next() {
@@ -110,6 +128,25 @@ func (s *recomputing) compute() error {
 			next++
 		}
 	}
+	why := s.call()
+	if why == nil || !s.x.Rules().KeepsBadRows() {
+		return why
+	}
+	s.differences.reset()
+	first := s.function.Row(0)
+	if err := s.coder.decode(s.group.row(s.group.entries[0]), first); err != nil { // the function may have changed it
+		return err
+	}
+	why = fmt.Errorf("in the group that begins with this row: %w", why)
+	fault := faultAt(s.step.name, s.coder.Type, first, why)
+	s.faults.add(s.failed, fault.ID[:], []byte(fault.Text), 1)
+	s.step.fault(fault, 1, c.round)
+	return nil
+}
+
+// call calls the user's function.
+func (s *recomputing) call() (err error) {
+	defer caught(s.x, &err)
 	s.err = nil
 	s.function.Call()
 	return s.err
