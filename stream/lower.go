@@ -102,6 +102,7 @@ func stateless(port operator.Push) *operator.Part {
 func (o *chain) meaning() *meaning.Operator {
 	m := &meaning.Operator{Identifies: writesAs[Identifier](o.nodes[0]), Warnings: o.warnings}
 	m.Display = o.display()
+	m.Watches = o.nodes[0].table != nil && o.nodes[0].table.Watches > 0
 	for _, n := range o.nodes {
 		if s := n.meaning(); s.Kind != "" {
 			m.Steps = append(m.Steps, s)

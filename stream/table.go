@@ -45,7 +45,7 @@ func declareStep(d *operator.Declaration) *output {
 		ports[0].edges = []edge{{from: rounds.output(ports[0].typ), grouping: keyed, key: ports[0].key}}
 	}
 	n := t.add(d.Name, step, ports...)
-	n.table, n.rounds = d, rounds
+	n.table, n.rounds, n.tick = d, rounds, d.Watches
 	n.make = func(x site) *operator.Part { return d.Make(x.Host) }
 	n.state.Kind, n.state.Rows, n.semantics = d.Kind, d.Rows, d.Semantics
 	n.keeps, n.anyKey, n.timed = d.Kind != "", d.Kind != "", d.Kind != ""

@@ -25,7 +25,7 @@ type Change[T any] struct {
 func Changes[T any](in Table[T], name string) stream.Stream[Change[T]] {
 	s := step{Name: name, Output: operator.TypeOf[Change[T]]()}
 	s.When = func(any) any { return func(c Change[T]) time.Time { return c.At } }
-	return stream.Stream[Change[T]](in.output(&s, nil, func(next func(operator.Ref)) relation.Receiver {
+	return stream.Stream[Change[T]](in.output(&s, relation.Output{}, func(next func(operator.Ref)) relation.Receiver {
 		c, detach := new(Change[T]), in.types.Row.Detach()
 		flush := func(last bool) {
 			if c.Last = last; c.N != 0 {
@@ -68,7 +68,7 @@ type Op uint8
 
 // The kinds of Write.
 const (
-	Begin  Op = iota + 1 // begins the first round: no row has been written, or none is remembered
+	Begin  Op = iota + 1 // begins a round that is the whole table: no row has been written, or none is remembered
 	Insert               // adds the row of a key that had none
 	Update               // replaces the row of a key
 	Delete               // deletes the row of a key
@@ -85,7 +85,15 @@ func To[T any](in Table[T], name string, to Mirror[T]) {
 		keyOf := to.NewKey()
 		return func(dst []byte, row operator.Ref) ([]byte, error) { return keyOf(dst, *operator.As[T](row)) }
 	}
-	writes := in.output(&s, newKey, func(next func(operator.Ref)) relation.Receiver {
+	o := relation.Output{NewKey: newKey}
+	asker, asks := to.(relation.Asker)
+	if asks {
+		s.Watches, o.Watch = relation.WatchEvery, func(job string) relation.Watch { return asker.Watch(job, name) }
+	}
+	if asks && asker.Keyless() {
+		o.NewKey, o.Singly = nil, true
+	}
+	writes := in.output(&s, o, func(next func(operator.Ref)) relation.Receiver {
 		w, serial := new(Write[T]), new(int64)
 		return relation.Receiver{
 			Serial: serial,
@@ -116,8 +124,8 @@ func opOf(was, is int64) Op {
 	return Update
 }
 
-func (h handle) output(s *step, newKey func() func([]byte, operator.Ref) ([]byte, error), to func(next func(operator.Ref)) relation.Receiver) untyped {
-	o := relation.Output{Name: s.Name, Row: h.types.Row, NewKey: newKey}
+func (h handle) output(s *step, o relation.Output, to func(next func(operator.Ref)) relation.Receiver) untyped {
+	o.Name, o.Row = s.Name, h.types.Row
 	s.Kind, s.Semantics, s.Inputs = meaning.TableOutput, "changes of a table", []operator.DeclaredInput{h.items(s.Name+"-keys", nil, o.Itemizer)}
 	s.Make = func(x operator.Host) *operator.Part { return o.Part(x, to(x.Output(0).At)) }
 	s.keeps(h.types.Row)

@@ -54,6 +54,9 @@ type Operator struct {
 // TimedUnder reports whether the logs of the operator's tasks have a place for timers, under the rules r (see bolt.Task.Rules). It is for
 // the runtime. That of a typed sink which goes by message ids always has, since its tick follows from its settings.
 func (o *Operator) TimedUnder(r int) bool {
+	if o.typed != nil && o.typed.Watches {
+		return rules.Rules(r).MirrorsHeal()
+	}
 	return o.Tick > 0 || o.CloseIdle || o.typed != nil && o.typed.Identifies && !rules.Rules(r).RecordsTurnsByTick()
 }
 

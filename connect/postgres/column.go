@@ -53,6 +53,11 @@ func (d *database) describe(ctx context.Context, c *Config) ([]columnType, error
 			return nil, err
 		}
 	}
+	return d.columnTypes(ctx, c)
+}
+
+// columnTypes returns the types of the Config's columns.
+func (d *database) columnTypes(ctx context.Context, c *Config) ([]columnType, error) {
 	var name string
 	t := columnType{location: c.Location, library: pgtype.NewMap()}
 	types := slices.Repeat([]columnType{t}, len(c.Columns))

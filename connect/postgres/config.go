@@ -23,7 +23,7 @@ type Config struct {
 	// Sink takes one for each exported field of its type by default.
 	Columns []Column
 	// Key names those of the columns that have a unique index, and are NOT NULL. A row whose key is there already is
-	// updated. Without a key every tuple is a row of its own.
+	// updated. Without a key every tuple is a row of its own. The key of a Mirror may have NULLs.
 	Key []string
 	// Delete tells the values that delete the row of their Key, if there is one; see If. Their other
 	// columns are ignored. Default: none does. Mirror needs none.

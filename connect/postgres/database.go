@@ -23,6 +23,8 @@ type database struct {
 	owner     string    // precedes its position, if it has moved; see positions.go
 	remakes   bool      // it then makes its row again, if that is gone
 
+	moreSettings string // continues the statement of settings
+
 	db      *sql.DB
 	conn    *sql.Conn // nil after an error
 	options []any     // for the driver, before the values of each statement

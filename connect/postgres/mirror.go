@@ -1,20 +1,14 @@
 package postgres
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"math"
-	"reflect"
-	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/internal/connector/sink"
+	"github.com/askback/askback/internal/operator/relation"
 	"github.com/askback/askback/stream"
 	tables "github.com/askback/askback/table"
 )
@@ -27,12 +21,20 @@ import (
 //		Columns: []postgres.Column{{Name: "region", Field: "Key"}, {Name: "cents", Field: "Value"}},
 //	}))
 //
-// T is a struct, as for Sink. Config.Key is required. Nobody else may insert or delete rows of the
-// target, and at first it must be empty, unless Config.TakeOver is set. Hold, Delete and WriteAgain
-// must not be set.
-func Mirror[T any](c Config) tables.Mirror[T] { return typedMirror[T]{c} }
+// T is a struct, as for Sink. Without Config.Key rows may repeat. A column that takes a field of the
+// missing side of a table.Pair gets NULL, unless it is NOT NULL. At first the target must be empty,
+// unless Config.TakeOver is set. Hold, Delete and WriteAgain must not be set.
+//
+// If the target may differ from the job's rows, the mirror compares them and writes the difference.
+// While the target refuses a row, it stays at its last good round.
+func Mirror[T any](c Config) tables.Mirror[T] { return typedMirror[T]{c, new(board)} }
 
-type typedMirror[T any] struct{ config Config }
+type typedMirror[T any] struct {
+	config Config
+	board  *board
+}
+
+var _ relation.Asker = typedMirror[struct{}]{}
 
 // NewKey implements table.Mirror.
 func (m typedMirror[T]) NewKey() func([]byte, T) ([]byte, error) {
@@ -44,10 +46,18 @@ func (m typedMirror[T]) NewKey() func([]byte, T) ([]byte, error) {
 	}
 }
 
+// Keyless implements relation.Asker.
+func (m typedMirror[T]) Keyless() bool { return len(m.config.Key) == 0 }
+
+// Watch implements relation.Asker.
+func (m typedMirror[T]) Watch(job, step string) relation.Watch {
+	return newWatch(m.config, m.board, sinkName{job, step})
+}
+
 // New implements stream.Sink.
 func (m typedMirror[T]) New() stream.Writer[tables.Write[T]] {
 	place := new(T)
-	w := newMirrorRow(m.config, place).writer()
+	w := newMirrorRow(m.config, place).writer(m.board)
 	return &mirrorWriter[T]{w, w, place}
 }
 
@@ -78,95 +88,18 @@ type write struct {
 	serial, rows int64
 	key          string
 	values       string // an element of an array's literal for each column, each followed by a NUL
+	flaw         string // if a value cannot be encoded, two more elements: its column, and the key with the cause
 }
 
 func (w write) changes() bool { return w.op != tables.Begin && w.op != tables.Commit }
 
-// A mirrorRow reads the value in one place. Its columns are sorted by name.
-type mirrorRow struct {
-	Config
-	values
-	unfit error
-	most  int // Config.Batch as it was given
-	key   []reflect.Value
-	plain []bool // for each field of the key: it has no form of its own
-	text  []byte
-}
-
-func newMirrorRow(c Config, place any) *mirrorRow {
-	c.Held = cmp.Or(c.Held, c.Table+"_round")
-	r := &mirrorRow{Config: c, most: c.Batch, values: values{place: reflect.ValueOf(place).Elem()}}
-	switch r.unfit = cmp.Or(r.derive(&r.Config), r.normalize()); {
-	case r.unfit != nil:
-	case len(c.Key) == 0:
-		r.unfit = fmt.Errorf("postgres: table %s: a mirror needs Config.Key: name the columns of the primary key", c.Table)
-	case c.Hold || c.WriteAgain || c.Delete.holds != nil:
-		r.unfit = fmt.Errorf("postgres: table %s: Config.Hold, Delete and WriteAgain are not for a mirror: remove them", c.Table)
-	case len(c.Table)-strings.LastIndex(c.Table, ".") > maxName && c.Held == c.Table+"_round":
-		r.unfit = fmt.Errorf("postgres: table %s: PostgreSQL would cut the name %s back to it: set Config.Held", c.Table, c.Held)
-	default:
-		slices.SortFunc(r.Columns, func(a, b Column) int { return strings.Compare(a.Name, b.Name) })
-		r.columns = nil
-		r.unfit = r.derive(&r.Config)
-		for _, name := range c.Key {
-			field := r.columns[r.column(name)]
-			r.key, r.plain = append(r.key, field), append(r.plain, !hasForm(field))
-		}
-	}
-	return r
-}
-
-// appendKey appends bytes that differ for different keys. If the table takes two for one, the
-// second insert fails.
-func (r *mirrorRow) appendKey(dst []byte) ([]byte, error) {
-	for k, field := range r.key {
-		switch {
-		case r.plain[k] && field.CanInt():
-			dst = append(strconv.AppendInt(dst, field.Int(), 10), 0)
-		case r.plain[k] && field.Kind() == reflect.String:
-			dst = appendElement(dst, field.String())
-		default:
-			v, err := columnType{textual: true, location: time.UTC}.value(field)
-			if err == nil && v == nil {
-				err = errors.New("it is NULL, which finds no row: filter such rows out, or map NULL to a value")
-			}
-			if err != nil {
-				return dst, fmt.Errorf("postgres: table %s: key %q: %w", r.Table, r.Key[k], err)
-			}
-			dst = appendElement(dst, fmt.Sprint(v))
-		}
-		if dst = dst[:len(dst)-1]; k < len(r.key)-1 { // without NUL, "askback state" shows it as text
-			dst = append(dst, ',')
-		}
-	}
-	return dst, r.unfit
-}
-
-func appendElement(dst []byte, text string) []byte {
-	return append(append(append(dst, '"'), arrayEscapes.Replace(text)...), '"', 0)
-}
-
 // writer returns the runtime of one task. Its commits set their own time limits.
-func (r *mirrorRow) writer() (w *sink.Writer) {
-	w = sink.NewWriter(func(task bolt.Task) (sink.Conn, error) { return newMirror(r, w, task), r.unfit },
-		sink.Options{Interval: time.Millisecond, Timeout: math.MaxInt64, MaxRecords: r.most, TakeOver: r.TakeOver})
-	w.Advise(func(step string) sink.Remedies {
-		remedy := rebuild(step) + " --restore"
-		return sink.Remedies{Lost: remedy, Diverged: remedy}
+func (r *mirrorRow) writer(b *board) (w *sink.Writer) {
+	open := func(task bolt.Task) (sink.Conn, error) { return newMirror(r, w, b, task), r.unfit }
+	w = sink.NewWriter(open, sink.Options{
+		Interval: time.Millisecond, Timeout: math.MaxInt64, MaxRecords: r.most, TakeOver: r.TakeOver,
 	})
-	w.Again = func() (string, string) {
-		return " " + dropRows(w.Step()), "without its state the mirror writes all rows anew"
-	}
 	return w
-}
-
-// rebuild is the remedy that makes the next Write a Begin. A failed job keeps its Writes in flight.
-func rebuild(step string) string {
-	return "To have all rows written anew, start with " + dropRows(step)
-}
-
-func dropRows(step string) string {
-	return fmt.Sprintf("--drop-state %s-rows --drop-state %[1]s.in-flight", step)
 }
 
 // putWrite hands the value in the place of a task's mirrorRow to its runtime.
@@ -177,37 +110,8 @@ func putWrite(ctx context.Context, to *sink.Writer, w write, key []byte) error {
 	}
 	m := conn.(*mirror)
 	if w.changes() && m.types != nil { // a debugger's replay has claimed nothing, and commits nothing
-		if err := m.row.encode(&w, key, m.types); err != nil {
-			return bolt.Permanent(fmt.Errorf("postgres: table %s: %w: correct the program. %s", m.of.Table, err, rebuild(to.Step())))
-		}
+		m.row.encode(&w, key, &m.target)
 	}
 	m.added = append(m.added, w)
 	return to.Added()
-}
-
-func (r *mirrorRow) encode(w *write, key []byte, types []columnType) error {
-	r.text = append(r.text[:0], key...)
-	for i, field := range r.columns {
-		var v any
-		var err error
-		if w.op != tables.Delete || slices.Contains(r.Key, r.Columns[i].Name) {
-			v, err = types[i].field(field)
-		}
-		switch v := v.(type) {
-		case int64:
-			r.text = append(strconv.AppendInt(r.text, v, 10), 0)
-		case string:
-			if r.text = appendElement(r.text, v); strings.Contains(v, "\x00") {
-				err = fmt.Errorf("the text %.80q has a NUL, which only bytea can hold", v)
-			}
-		default:
-			r.text = append(r.text, "NULL\x00"...)
-		}
-		if err != nil {
-			return fmt.Errorf("column %q: %w", r.Columns[i].Name, err)
-		}
-	}
-	both := string(r.text)
-	w.key, w.values = both[:len(key)], both[len(key):]
-	return nil
 }

@@ -181,40 +181,35 @@ func TestMirrorAcrossDeploys(t *testing.T) {
 		check(t, w.follow(t, b, c, 20, 1, askback.WithDir(dir)))
 		return c, dir
 	}
-	anew := func(dir string) []askback.Option {
-		return []askback.Option{askback.WithDir(dir), askback.WithDropState("out-rows"), askback.WithDropState("out.in-flight")}
-	}
-	const remedy = "--drop-state out-rows --drop-state out.in-flight"
 
 	t.Run("a changed function, from a savepoint", func(t *testing.T) {
 		c, dir := begin(t)
 		from := savepointOf(t, dir)
 		check(t, w.follow(t, b, c, 60, 2, from))
-		failsWith(t, w.follow(t, b, c, 70, 1, from), "--write-again out --drop-state out-rows --drop-state out.in-flight:")
-		failsWith(t, w.follow(t, b, c, 70, 1, from, askback.WithWriteAgain("out")), "older state", remedy)
-		check(t, w.follow(t, b, c, 70, 1, from, askback.WithWriteAgain("out"), askback.WithDropState("out-rows"), askback.WithDropState("out.in-flight")))
+		check(t, w.follow(t, b, c, 70, 1, from))
 		w.balanced(t, c)
 	})
 	for name, damage := range map[string]string{
 		"a row is deleted":        "DELETE FROM %[1]s WHERE id = (SELECT min(id) FROM %[1]s)",
 		"a row is inserted":       "INSERT INTO %[1]s VALUES (-1, 0)",
-		"the position is deleted": "DELETE FROM %[2]s; TRUNCATE %[1]s",
+		"the position is deleted": "DELETE FROM %[2]s",
 	} {
 		t.Run(name, func(t *testing.T) {
 			c, dir := begin(t)
 			w.exec(t, fmt.Sprintf(damage, table(c.Table), table(c.Positions)))
-			err, flags := w.follow(t, b, c, 60, 1, askback.WithDir(dir)), anew(dir)
-			if failsWith(t, err, remedy); strings.Contains(err.Error(), remedy+" --restore") {
-				flags = append(flags, askback.WithRestore())
-			}
-			check(t, w.follow(t, b, c, 60, 1, flags...))
+			check(t, w.follow(t, b, c, 60, 1, askback.WithDir(dir)))
 		})
 	}
 	t.Run("another table, and no change", func(t *testing.T) {
 		c, dir := begin(t)
 		c.Table = w.audited(t).Table
-		failsWith(t, w.follow(t, b, c, 20, 1, askback.WithDir(dir)), "now it has table "+c.Table, remedy)
-		check(t, w.follow(t, b, c, 20, 1, anew(dir)...))
+		check(t, w.follow(t, b, c, 20, 1, askback.WithDir(dir)))
+	})
+	t.Run("another database, which has rows of others", func(t *testing.T) {
+		c, dir := begin(t)
+		w.exec(t, fmt.Sprintf("DROP TABLE %s, %s", table(c.Table+"_round"), table(c.Positions)))
+		failsWith(t, w.follow(t, b, c, 60, 1, askback.WithDir(dir)), "set Config.TakeOver")
+		w.is(t, c, balances, b.after(20, 1))
 	})
 	t.Run("rows of others", func(t *testing.T) {
 		c, dir := w.audited(t), askback.WithDir(t.TempDir())
@@ -268,7 +263,7 @@ func claim[T any](t *testing.T, c Config, serial *int64) script[T] {
 	check(t, row.unfit)
 	w := sink.NewWriter(func(bolt.Task) (sink.Conn, error) { return nil, nil }, sink.Options{})
 	check(t, w.Prepare(contextOf(1)))
-	s.mirror = newMirror(row, w, w.Task())
+	s.mirror = newMirror(row, w, new(board), w.Task())
 	t.Cleanup(func() { check(t, s.Close()) })
 	must.Get(s.Claim(t.Context()))
 	return s
@@ -278,9 +273,7 @@ func (s script[T]) do(op tables.Op, rows ...T) script[T] {
 	for _, *s.place = range rows {
 		*s.serial++
 		w := write{op: op, serial: *s.serial}
-		if err := s.row.encode(&w, must.Get(s.row.appendKey(nil)), s.types); err != nil {
-			panic(err)
-		}
+		s.row.encode(&w, must.Get(s.row.appendKey(nil)), &s.target)
 		s.added = append(s.added, w)
 	}
 	return s
@@ -295,7 +288,22 @@ func (s script[T]) mark(op tables.Op, rows int64) script[T] {
 func (s script[T]) send() error {
 	s.Queue()
 	s.Take(len(s.queued))
+	s.tries = pace{}
 	return s.Commit(context.Background(), "position")
+}
+
+// asksFor expects that the mirror asks for the whole table, and sends that.
+func (s script[T]) asksFor(t *testing.T, rows ...T) {
+	t.Helper()
+	if s.asks.Load() == 0 {
+		t.Fatal("the mirror is not in doubt")
+	}
+	s.sendAll(t, rows...)
+}
+
+func (s script[T]) sendAll(t *testing.T, rows ...T) {
+	t.Helper()
+	check(t, s.mark(tables.Begin, 0).do(tables.Insert, rows...).mark(tables.Commit, int64(len(rows))).send())
 }
 
 // wrapped hides that a connection is one of pgx.
@@ -353,7 +361,9 @@ func TestMirrorTransactions(t *testing.T) {
 		c, s := open(t, "word text PRIMARY KEY, n int")
 		check(t, s.do(tables.Insert, row{"a", 1}).send())
 		w.exec(t, "TRUNCATE "+s.stage)
-		failsWith(t, s.mark(tables.Commit, 1).send(), "inserts 1 rows, and that has changed 0", c.Table+"_round")
+		check(t, s.mark(tables.Commit, 1).send())
+		s.asksFor(t, row{"a", 1})
+		w.is(t, c, all, "(a,1)")
 	})
 	for name, staged := range map[string]bool{"rows swap a unique value": false, "staged rows swap a unique value": true} {
 		t.Run(name, func(t *testing.T) {
@@ -366,27 +376,30 @@ func TestMirrorTransactions(t *testing.T) {
 			w.is(t, c, "SELECT string_agg(concat(word, n, CASE WHEN word < 'c' THEN c0 END), ' ' ORDER BY word) FROM %s", "a21 b12 d3")
 
 			w.exec(t, fmt.Sprintf("CREATE TABLE %s (word text REFERENCES %s ON DELETE CASCADE)", table(c.Table+" child"), table(c.Table)))
-			failsWith(t, claim[row](t, c, s.serial).do(tables.Update, row{"a", 1}, row{"b", 2}).mark(tables.Commit, 3).send(), "DEFERRABLE")
+			s = claim[row](t, c, s.serial)
+			check(t, s.do(tables.Update, row{"a", 1}, row{"b", 2}).mark(tables.Commit, 3).send())
+			failsWith(t, s.refused, "DEFERRABLE")
 		})
 	}
 	t.Run("two keys are one for the table", func(t *testing.T) {
 		_, s := open(t, "word numeric(3,1) PRIMARY KEY, n int")
 		check(t, s.do(tables.Insert, row{"1.01", 1}).mark(tables.Commit, 1).send())
 		check(t, s.do(tables.Update, row{"1.01", 2}).mark(tables.Commit, 1).send())
-		failsWith(t, s.do(tables.Insert, row{"1.02", 1}).mark(tables.Commit, 2).send(), "two keys of the program for one")
+		check(t, s.do(tables.Insert, row{"1.02", 1}).mark(tables.Commit, 2).send())
+		s.asksFor(t, row{"1.01", 2}, row{"1.02", 1})
+		failsWith(t, s.refused, "two keys of the program for one")
 	})
 	t.Run("a long text is not cut", func(t *testing.T) {
 		_, s := open(t, "word varchar(2) PRIMARY KEY, n int")
-		if err := s.do(tables.Insert, row{"abc", 1}).mark(tables.Commit, 1).send(); !bolt.IsPermanent(err) || sqlState(err) != "22001" {
-			t.Fatal(err)
-		}
+		check(t, s.do(tables.Insert, row{"abc", 1}).mark(tables.Commit, 1).send())
+		failsWith(t, s.refused, "22001")
 	})
 	t.Run("Timeout does not end a large round", func(t *testing.T) {
 		c, s := open(t, "word text PRIMARY KEY, n int")
 		check(t, s.mark(tables.Commit, 0).send())
 		w.exec(t, "CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(2.1); RETURN NULL; END';"+
 			"CREATE TRIGGER slow AFTER INSERT ON "+table(c.Table)+" EXECUTE FUNCTION slow()")
-		s.db.timeout, s.recount = 2*time.Second, time.Now().Add(time.Hour)
+		s.db.timeout, s.counter.next = 2*time.Second, time.Now().Add(time.Hour)
 		for n := range int64(2 * ordinary) {
 			s.do(tables.Insert, row{fmt.Sprint(n), n})
 		}
@@ -422,11 +435,7 @@ func TestMirrorRefusesItsConfig(t *testing.T) {
 	type row struct{ ID *int64 }
 	c := Config{Open: opener(""), Table: "t"}
 	verify := func() error { return Mirror[row](c).New().(bolt.Verifier).Verify(bolt.Strategy{}) }
-	failsWith(t, verify(), "needs Config.Key")
-	c.Key = []string{"id"}
 	check(t, verify())
-	_, err := Mirror[row](c).NewKey()(nil, row{})
-	failsWith(t, err, `key "id": it is NULL`)
 	c.TakeOver = true
 	failsWith(t, Sink[row](c).New().(bolt.Verifier).Verify(bolt.Strategy{}), "only for Mirror")
 	c.Hold = true

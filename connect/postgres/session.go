@@ -113,7 +113,7 @@ func (d *database) begin(ctx context.Context) (transaction, error) {
 		return transaction{}, errAgain{err}
 	}
 	idle := min(max(1, d.timeout.Milliseconds()/2), 1<<31-1)
-	if _, err := tx.ExecContext(ctx, settings, d.arguments([]any{strconv.FormatInt(idle, 10)})...); err != nil {
+	if _, err := tx.ExecContext(ctx, settings+d.moreSettings, d.arguments([]any{strconv.FormatInt(idle, 10)})...); err != nil {
 		_ = tx.Rollback() // the first error is the one that tells
 		return transaction{}, err
 	}

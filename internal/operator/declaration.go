@@ -16,6 +16,8 @@ type Declaration struct {
 	Problems []string // why it is rejected
 	Internal bool     // it serves a step that the program has declared
 
+	Watches time.Duration // it is ticked so, to watch its mirror; see meaning.Operator.Watches
+
 	Kind      meaning.Kind // "": it keeps no state
 	Rows      string       // see meaning.Step
 	Semantics string

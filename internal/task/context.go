@@ -66,6 +66,8 @@ func (x *taskContext) Deploy() (deploy uint64) {
 	return x.recorded(recovery.DeterminantRand, deploy)
 }
 
+func (x *taskContext) Record(fresh uint64) uint64 { return x.recorded(recovery.DeterminantRand, fresh) }
+
 func (x *taskContext) Restored() bool { return x.snapshots.chain > 0 || x.cfg.Start != nil }
 
 func (x *taskContext) Muted() bool {
@@ -112,6 +114,7 @@ func (x *taskContext) Adopt(step string, h gather.Heir) gather.Move {
 		Settle:    func() { x.sink.settles = !x.cfg.ReadOnly },
 		Settling:  x.phase.settling,
 		Notice:    func(text string) { x.warn(step, text) },
+		BadRows:   x.BadRows,
 		Void:      func() { x.sink.void = !x.cfg.ReadOnly },
 		Warn:      func(text string) { x.cfg.Log.Warn(text, zap.String("step", step)) },
 	}

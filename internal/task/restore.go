@@ -188,7 +188,7 @@ func (c *Core) makeOperator(ctx *taskContext) error {
 	}
 	if c.op.system != nil && op.System {
 		c.timer.tickEvery = c.op.system.Join(c.cfg.Plan, c.cfg.Settings.Defaulted())
-	} else if op.Tick > 0 {
+	} else if op.Tick > 0 && op.TimedUnder(int(c.cfg.Rules)) {
 		c.timer.tickEvery = max(1, recovery.Tick(op.Tick.Milliseconds()))
 	}
 	return c.prepareOperator(ctx)

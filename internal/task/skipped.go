@@ -28,7 +28,7 @@ type unchecked struct {
 
 func (u *unchecked) compare(f *channel.Frame) error {
 	if upTo, err := f.Cut(f.First, u.Last.Seq); err != nil || upTo.After != u.Sum {
-		return u.differs
+		return gather.Note(u.differs)
 	}
 	return nil
 }
@@ -43,7 +43,7 @@ func (d *sink) expect(k gather.Check, differs error) error {
 		return u.compare(f)
 	case k.Last.Seq <= d.machine.Status().Inputs[in].Seq:
 	case d.skips.ended:
-		return differs
+		return gather.Note(differs)
 	default:
 		d.skips.unchecked, d.skips.used = append(d.skips.unchecked, u), true
 	}
@@ -76,7 +76,7 @@ func (s *skips) checkFrame(in recovery.Input, f *channel.Frame) (err error) {
 // checkEnd fails the task, and reports false, if its input has ended before an unchecked place.
 func (d *sink) checkEnd() bool {
 	if d.skips.ended = true; len(d.skips.unchecked) > 0 {
-		d.fail(d.skips.unchecked[0].differs)
+		d.fail(gather.Note(d.skips.unchecked[0].differs))
 	}
 	return len(d.skips.unchecked) == 0
 }

@@ -2,6 +2,7 @@ package gather
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/askback/askback/msgid"
@@ -45,6 +46,8 @@ type Move struct {
 	Remind   func(after time.Duration)
 	// Notice is Warn of a Warner for what only this task has met. It is nil like Here.
 	Notice func(text string)
+	// BadRows is that of contract.Task. It is nil like Here.
+	BadRows func(n int, first error)
 
 	// Here returns the Check after the tuple that is being executed; outside a frame, the zero one.
 	// It is nil, like Expect, if the context is no Adopter.
@@ -53,6 +56,21 @@ type Move struct {
 	// until then. If they differ it fails with the given error, or returns that if it knows at once.
 	// It ignores a place before the present frame. Any call of the sink may call it.
 	Expect func(k Check, differs error) error
+}
+
+// A Noted error, within one that is given to Move.Expect, is told when the task fails with it.
+type Noted interface {
+	error
+	Note()
+}
+
+// Note tells such an error, and returns it.
+func Note(err error) error {
+	var noted Noted
+	if errors.As(err, &noted) {
+		noted.Note()
+	}
+	return err
 }
 
 // An Adopter is the context of a task, or of a step in it. A sink calls it in Prepare, so the task

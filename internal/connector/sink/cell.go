@@ -131,10 +131,11 @@ func (r *Runtime) Refuse(facts string, less bool) error {
 	if less {
 		what, cause, outcome = ErrLacks, "This is another output, or it was put back to an older state", "this output does not get the values from before the savepoint that it lacks"
 	}
-	step, flags := r.task.Alias.Operator, ""
-	if r.again != nil {
-		flags, outcome = r.again()
+	if r.healer != nil && (!r.Pending.New || r.Pending.Again) {
+		r.healer.Doubt("it was not left so by the savepoint from which the job has begun")
+		return nil
 	}
+	step := r.task.Alias.Operator
 	if r.Pending.Again {
 		r.move.Warn(fmt.Sprintf("sink %q goes on by --write-again: %s: %s", step, facts, outcome))
 		return nil
@@ -142,7 +143,7 @@ func (r *Runtime) Refuse(facts string, less bool) error {
 	err := bolt.Permanent(&failure.Error{
 		Cause:  failure.OutputDiffers,
 		Err:    fmt.Errorf("sink %q: %w: %s. %s", step, what, facts, cause),
-		Remedy: fmt.Sprintf("To go on all the same, give --write-again %s%s: %s", step, flags, outcome),
+		Remedy: fmt.Sprintf("To go on all the same, give --write-again %s: %s", step, outcome),
 	})
 	// The probation has not waited for this. The task must begin, and fail in TakeOver: only then can
 	// it be parked, and leave a savepoint that the flag applies to.

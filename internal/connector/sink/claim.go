@@ -120,6 +120,7 @@ func (w *Writer) resume(position string) error {
 			if err := w.Resume(Position{written, p.Sums}, "AtLeastOnce"); err != nil {
 				return err
 			}
+			w.behind.Store(!written.Minus(w.counted).Empty())
 		case w.Pending != nil: // survey has judged it
 		case p.blank():
 		case w.Moved() && later <= 0 && p.Incarnation <= w.Floor: // of a plan before
@@ -137,6 +138,10 @@ func (w *Writer) resume(position string) error {
 	if lost := w.counted.Minus(w.At.IDs); !lost.Empty() {
 		lacks = lost.Summary()
 	} else if !w.vacant || !w.Occupied() {
+		return nil
+	}
+	if w.healer != nil {
+		w.passOverLoss()
 		return nil
 	}
 	return bolt.Permanent(failure.OutputLost.Errorf("the output of %v lacks %s, which it had committed: was it put back to an older state, or its position removed? %s",

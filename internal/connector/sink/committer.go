@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/askback/askback/internal/base/routine"
@@ -39,6 +40,9 @@ type committer struct {
 	publisher Publisher // the Conn, or nil
 	written   Position  // only commit uses it
 
+	tends atomic.Bool // the Conn is a Healer, and the output is the task's own
+	began time.Time
+
 	mu        sync.Mutex
 	records   int // in the queue of the Conn
 	pieces    []piece
@@ -66,6 +70,8 @@ func newCommitter(ctx context.Context, w *Writer, wake func()) *committer {
 		c.publisher, _ = w.conn.(Publisher)
 		c.held = len(w.retired) > 0
 	}
+	c.began = time.Now()
+	c.tends.Store(w.heals() && w.Pending == nil)
 	if c.ctx, c.stop = context.WithCancel(ctx); wake != nil {
 		c.running.Go(c.run)
 		if c.publisher != nil {
@@ -156,6 +162,8 @@ func (c *committer) run() {
 			continue
 		case some:
 			timer.Reset(pause)
+		case c.tends.Load():
+			timer.Reset(c.tend())
 		}
 		select {
 		case <-c.more:

@@ -13,6 +13,7 @@
 //	Positioned  decides what is skipped; the connector commits on the task's goroutine (PostgreSQL)
 //	Writer      also commits, on a goroutine that Close waits for (connect.NewSink, Kafka)
 //	Publisher   a Writer's output that stages its commits, and makes one file of many (S3)
+//	Healer      a Writer's output that can be made right from any state (the mirror of PostgreSQL)
 //	Sums        for an output without transactions, whose records each carry a position (JetStream)
 //
 // # Mode two: two-phase commit

@@ -124,6 +124,8 @@ func (c *committer) release() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.held = false
+	c.tends.Store(c.of.heals())
+	routine.Wake(c.more)
 	routine.Wake(c.staged)
 }
 

@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"sync/atomic"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/gather"
@@ -61,7 +62,8 @@ type Runtime struct {
 	occupied bool // see Occupier
 	remedies Remedies
 
-	again func() (flags, outcome string) // see Writer.Again
+	healer Healer      // nil unless the output is one
+	astray atomic.Bool // its position is of other tuples than the task gets
 
 	away    error          // see Away
 	answers map[int]answer // by cell in doubt
@@ -134,6 +136,13 @@ func (r *Runtime) Notice(text string) {
 		return
 	}
 	r.move.Notice(text)
+}
+
+// BadRows is that of gather.Move.
+func (r *Runtime) BadRows(n int, first error) {
+	if r.move.BadRows != nil {
+		r.move.BadRows(n, first)
+	}
 }
 
 // Task returns the task under its lasting name.

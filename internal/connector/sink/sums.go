@@ -87,6 +87,9 @@ func (r *Runtime) Void() {
 
 // Diverged is the error of a task whose tuples up to an id are not those that the output has.
 func (r *Runtime) Diverged(last msgid.ID, option string) error {
+	if r.healer != nil {
+		return bolt.Outage(straying{r})
+	}
 	remedy := cmp.Or(r.remedies.Diverged, "Otherwise resume with the sink declared "+option+
 		", which keeps all state and may write values twice; then drain and remove the option")
 	differs := failure.ReplayDiffers.Errorf("%w: sink %q has committed the values up to %v, "+

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync/atomic"
 	"time"
 
 	"github.com/askback/askback/bolt"
@@ -40,8 +41,6 @@ type Options struct {
 // those that could not be encoded. At stays where the claim has found it.
 type Writer struct {
 	Positioned
-	// Again is for a sink that needs more than --write-again. It returns the further flags, and what they do.
-	Again func() (flags, outcome string)
 
 	advise  func(step string) Remedies // may be nil
 	opt     Options
@@ -51,6 +50,7 @@ type Writer struct {
 	commit  *committer // nil until the output is claimed
 	hosted  bool       // the task calls the methods of gather.Background
 	muted   bool
+	behind  atomic.Bool // it skips values that the output has
 
 	retired map[int]Conn // claimed, until they are taken over
 	found   string       // the mark of the position outside, while it has no value of this run
@@ -115,7 +115,6 @@ func (w *Writer) Prepare(ctx bolt.Context) error {
 	if w.advise != nil {
 		w.remedies = w.advise(w.Step())
 	}
-	w.again = w.Again
 	w.run, w.retired = w.task.Run, map[int]Conn{}
 	return w.reopen()
 }
@@ -136,6 +135,7 @@ func (w *Writer) reopen() error {
 		err = w.conn.Close()
 	}
 	w.conn, w.lasting = conn, w.Task()
+	w.healer, _ = conn.(Healer)
 	return err
 }
 
@@ -223,6 +223,9 @@ func (w *Writer) Ready(ctx context.Context) (Conn, error) {
 // Wanted reports whether the output lacks the value.
 func (w *Writer) Wanted() bool {
 	write, _ := w.Admit(w.id)
+	if !write && w.id.Seq >= w.current.skipTo {
+		w.behind.Store(false)
+	}
 	return write
 }
 
@@ -306,7 +309,11 @@ func (w *Writer) Finish(ctx context.Context, _ bolt.Emitter) error {
 	w.hand()
 	w.commit.flushAll()
 	w.commit.hurry()
-	return w.commit.wait(true)
+	err := w.commit.wait(true)
+	if err != nil || !w.commit.tends.Load() {
+		return err
+	}
+	return w.call(ctx, "finish", w.healer.Settle)
 }
 
 // Close implements io.Closer. Records that are not committed are dropped: a restored task gets them again.
@@ -319,5 +326,5 @@ func (w *Writer) Close() error {
 	if w.conn == nil {
 		return nil
 	}
-	return errors.Join(w.conn.Close(), w.closeRetired())
+	return errors.Join(w.forgetPosition(), w.conn.Close(), w.closeRetired())
 }

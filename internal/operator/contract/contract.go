@@ -22,6 +22,8 @@ type Task interface {
 	Watermarks() eventtime.Watermarks
 	// Deploy returns a number that changes when the program may have. It is a determinant.
 	Deploy() uint64
+	// Record makes a number from outside a determinant: a replay gets the one that was given first.
+	Record(fresh uint64) uint64
 	// Steer is called in Prepare, for the edge from one of the task's streams to an operator.
 	Steer(stream, to string, by *lane.Steering)
 }
@@ -41,6 +43,7 @@ func (NoTask) Restored() bool                       { return false }
 func (NoTask) Muted() bool                          { return false }
 func (NoTask) Adopted(string) bool                  { return false }
 func (NoTask) Deploy() uint64                       { return 0 }
+func (NoTask) Record(fresh uint64) uint64           { return fresh }
 func (NoTask) LargeState() int                      { return 0 }
 func (NoTask) EventTime() eventtime.Moment          { return eventtime.None }
 func (NoTask) Steer(string, string, *lane.Steering) {}

@@ -2,6 +2,7 @@ package relation
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 
@@ -17,6 +18,10 @@ type Output struct {
 	// NewKey returns the function that appends the key of a row, which no other row may have. If it
 	// is nil, the row is its own key, and may be there several times.
 	NewKey func() func(dst []byte, row operator.Ref) ([]byte, error)
+	// Singly has each copy of a row that is its own key told like a row with a key of its own.
+	Singly bool
+	// Watch is that of an Asker; nil if the mirror is none.
+	Watch func(job string) Watch
 }
 
 // Itemizer returns that of one task.
@@ -64,7 +69,8 @@ type outputting struct {
 	kept   *state.Map[string, int64]
 	row    operator.Ref
 	stored []byte
-	calls  bool // the round has had one
+	single []byte // the key of a copy
+	calls  bool   // the round has had one
 }
 
 // Part returns the part of the task.
@@ -73,7 +79,12 @@ func (o Output) Part(x operator.Host, to Receiver) *operator.Part {
 		to.Serial = new(int64)
 	}
 	s := &outputting{Output: o, x: x, to: to, coder: newCoder(o.Row), detach: o.Row.Detach(), row: o.Row.Make()}
-	return (&derived{name: o.Name, x: x, kernel: s, waits: true}).part(1)
+	d := &derived{name: o.Name, x: x, kernel: s, waits: true}
+	p := d.part(1)
+	if o.Watch != nil {
+		s.resends(d, p)
+	}
+	return p
 }
 
 func (s *outputting) open(ctx bolt.Context) error {
@@ -94,9 +105,12 @@ func (s *outputting) apply(c *changes, first bool) error {
 	if s.calls = *s.to.Serial == 0; s.calls {
 		*s.to.Serial = c.round&(1<<62-1) + 1 // not 1, which would repeat the numbers of a dropped state
 		s.to.Begin()
+	} else if s.Watch != nil && s.x.Rules().MirrorsHeal() {
+		s.kept.Put(keyChanged, 1)
 	}
 	if first {
-		s.calls = s.calls || s.NewKey != nil
+		s.calls = s.calls || s.NewKey != nil || s.Singly
+		s.countSurplus()
 		s.sweep(c)
 	}
 	passes := []int64{0}
@@ -117,11 +131,26 @@ func (s *outputting) apply(c *changes, first bool) error {
 		}
 	}
 	if s.calls && !s.x.Failed() {
-		*s.to.Serial++
-		s.kept.Put(keyBegun, *s.to.Serial)
-		s.to.Commit(s.rows.Len())
+		s.commit()
 	}
 	return nil
+}
+
+// countSurplus counts the rows that repeat another. A savepoint does not hold their number.
+func (s *outputting) countSurplus() {
+	s.kept.Delete(keySurplus)
+	if !s.Singly {
+		return
+	}
+	for _, n := range s.copies.All() {
+		*s.kept.Entry(keySurplus) += n - 1
+	}
+}
+
+func (s *outputting) commit() {
+	*s.to.Serial++
+	s.kept.Put(keyBegun, *s.to.Serial)
+	s.to.Commit(s.rows.Len() + int(number(s.kept, keySurplus, 0)))
 }
 
 // sweep deletes the rows that the first round of a generation lacks.
@@ -219,7 +248,27 @@ func (s *outputting) set(key []byte, was, is, round int64) {
 	} else if was > 1 {
 		s.copies.Delete(operator.View(key))
 	}
+	if s.Singly && max(was, is) > 1 {
+		*s.kept.Entry(keySurplus) += max(is, 1) - max(was, 1)
+	}
 	s.calls = true
-	*s.to.Serial++
-	s.to.Change(key, s.row, was, is, round-generation(round))
+	s.tell(key, was, is, round-generation(round))
+}
+
+// tell emits the row that has been read.
+func (s *outputting) tell(key []byte, was, is, round int64) {
+	if !s.Singly {
+		*s.to.Serial++
+		s.to.Change(key, s.row, was, is, round)
+		return
+	}
+	var there int64
+	if is > was {
+		there = 1
+	}
+	for n := min(was, is); n < max(was, is) && !s.x.Failed(); n++ {
+		s.single = binary.BigEndian.AppendUint64(append(s.single[:0], key...), uint64(n))
+		*s.to.Serial++
+		s.to.Change(s.single, s.row, 1-there, there, round)
+	}
 }

@@ -20,6 +20,7 @@ type Operator struct {
 	Warnings []string
 	Inputs   []Input
 	Display  Display
+	Watches  bool // it ticks only to watch the mirror of a table, which earlier rules did not
 }
 
 // A Display is topology.Display, before its texts are made safe to show.

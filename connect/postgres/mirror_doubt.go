@@ -1,0 +1,229 @@
+package postgres
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/askback/askback/bolt"
+)
+
+// A mirror is in doubt if the job's changes may not fit its target. It then passes over all writes,
+// and asks for the whole table by a number in its ledger; see watch. The next Begin ends the doubt.
+
+// doubts is what a mirror knows of its doubt besides the ledger.
+type doubts struct {
+	why     string // of one that is not stored yet
+	unsaved bool   // the ledger has changed since it was stored
+	since   time.Time
+	warned  time.Time
+	oldKeys bool // release 0.3 has written the ledger
+}
+
+const (
+	warnEvery = 10 * time.Minute
+	// unanswered is how long a mirror is in doubt before that is an alert.
+	unanswered = time.Minute
+)
+
+// review compares a ledger that has been claimed with the target as it is now.
+func (m *mirror) review() {
+	if m.db.task.Alias.Index != 0 { // it gets no writes
+		return
+	}
+	l := &m.ledger
+	m.doubts.oldKeys = l.Shape != "" && l.Types == ""
+	hasAll := l.Begins || l.Backlog.Whole
+	switch {
+	case l.Asks != 0:
+		m.doubts.unsaved = true // the step may have another name
+	case l.Shape == "":
+	case l.Shape != m.layout.Shape:
+		m.doubt(fmt.Sprintf("it was written as %s, and the job now has %s", l.Shape, m.layout.Shape))
+	case l.Types == "" && slices.Contains(m.nullsSide, true):
+		m.doubt("an earlier release has written zero values for the missing side of a join")
+	case l.Types == "", hasAll && l.Forms == m.layout.Forms:
+		l.layout = m.layout
+	case l.Types != m.layout.Types:
+		m.doubt(fmt.Sprintf("its columns had the types %s, and now have %s", l.Types, m.layout.Types))
+	}
+	m.board.enter(sinkName{m.db.task.Topology, m.writer.Step()}, m)
+}
+
+// reviewKeys looks for a key that release 0.3 has made without zeroMark. Its row would be deleted
+// and inserted, and lose the values of the target's own columns.
+func (m *mirror) reviewKeys(batch []write) {
+	if m.doubts.oldKeys && slices.ContainsFunc(batch, write.hasZeroMark) {
+		m.doubts.oldKeys = false
+		m.doubt("an earlier release has written it")
+	}
+}
+
+// Doubt implements sink.Healer.
+func (m *mirror) Doubt(why string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.db.task.Alias.Index != 0 {
+		return
+	}
+	if m.ledger.Owns == "" && m.hasDeed {
+		m.ledger.Owns = m.of.Table
+	}
+	m.doubt(why)
+}
+
+// doubt begins one. The next transaction stores it.
+func (m *mirror) doubt(why string) {
+	m.ledger = m.ledger.doubted()
+	m.doubts.why, m.doubts.unsaved = why, true
+}
+
+// stored follows each transaction that has written the ledger.
+func (m *mirror) stored(p plan) {
+	d, now := &m.doubts, time.Now()
+	why := cmp.Or(p.doubt, d.why)
+	d.why, d.unsaved = "", false
+	m.asks.Store(m.ledger.Asks)
+	if why != "" && now.Sub(d.warned) > warnEvery {
+		d.warned = now
+		const text = "postgres: table %s may differ from the job's rows: %s. The mirror compares all rows, and corrects it"
+		m.writer.Notice(fmt.Sprintf(text, m.of.Table, why))
+	}
+	switch {
+	case m.ledger.Asks == 0:
+		d.since = time.Time{}
+	case d.since.IsZero():
+		d.since = now
+	}
+	m.showDoubt()
+}
+
+// showDoubt shows a doubt that the job does not answer.
+func (m *mirror) showDoubt() {
+	const waits = "postgres: table %s stays as it is until the job sends all its rows: %s"
+	switch {
+	case m.ledger.Asks == 0:
+	case !m.rules.MirrorsHeal():
+		m.show(fmt.Errorf(waits, m.of.Table, "drain the job and start it again, since an earlier release began its log"))
+	case time.Since(m.doubts.since) > unanswered:
+		m.show(fmt.Errorf(waits, m.of.Table, "it does so once it has computed them, unless a type wraps the mirror"))
+	}
+}
+
+// A counter says when the rows of the target are counted.
+type counter struct {
+	next       time.Time
+	took       time.Duration // the last count
+	shortSince time.Time     // since when each count has found too few rows in a target with a cascade
+	shortOf    int64         // the serial at the last such count
+}
+
+// count counts the target's rows. That takes 0.2 % of the time at most. One slow count may have waited for a lock.
+func (m *mirror) count(tx transaction) (n int64, err error) {
+	c, began := &m.counter, time.Now()
+	err = m.db.row(tx.ctx, tx.tx, "SELECT count(*) FROM "+table(m.of.Table)).Scan(&n)
+	took := time.Since(began)
+	c.next, c.took = time.Now().Add(max(2*time.Second, 500*min(took, c.took))), took
+	return n, err
+}
+
+// recount compares the number of rows. A cascade deletes rows before the job hears of that, so the
+// job has time to follow: until a second count without a write in between, or for half a minute.
+func (m *mirror) recount(tx transaction, want int64, idle bool) error {
+	c := &m.counter
+	n, err := m.count(tx)
+	if err != nil || n == want {
+		c.shortSince = time.Time{}
+		return err
+	}
+	if err := m.readTies(tx.ctx, tx.tx); err != nil {
+		return err
+	}
+	first := c.shortSince.IsZero()
+	if first {
+		c.shortSince = time.Now()
+	}
+	still := !first && idle && c.shortOf == m.ledger.Serial
+	c.shortOf = m.ledger.Serial
+	if n < want && m.cascades && !still && time.Since(c.shortSince) < 30*time.Second {
+		return nil
+	}
+	return misfit(fmt.Sprintf("it has %d rows, and should have %d", n, want))
+}
+
+// Due implements sink.Healer.
+func (m *mirror) Due() time.Time {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	switch {
+	case m.doubts.unsaved:
+		return time.Time{}
+	case m.ledger.Backlog.UpTo != 0:
+		return m.tries.due()
+	}
+	return m.counter.next
+}
+
+// Tend implements sink.Healer. It stores a doubt, tries the backlog, or looks at the target.
+func (m *mirror) Tend(ctx context.Context) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !m.doubts.unsaved && m.ledger.Backlog.UpTo == 0 {
+		m.counter.next = time.Now().Add(2 * time.Second)
+		m.showDoubt()
+		err := m.within(ctx, m.look)
+		var why misfit
+		switch {
+		case errors.As(err, &why):
+			m.doubt(string(why))
+		case errors.Is(err, ErrFenced), errors.Is(err, errAltered):
+			return m.classify(err)
+		case err != nil: // nothing waits to be written, so it is no outage
+			m.db.disconnect()
+			return nil
+		default:
+			return nil
+		}
+	}
+	return m.classify(m.commit(ctx, nil, m.ledger.Position))
+}
+
+// look checks the position and the target while no write comes. It changes nothing.
+func (m *mirror) look(tx transaction, lift func() bool) error {
+	d := &m.db
+	n, err := tx.count("SELECT FROM "+d.positions+" "+whereClaimed, d.task.Topology, d.task.Alias.String(), m.claim)
+	if n == 0 && (err == nil || sqlState(err) == "42P01") {
+		return m.fenced()
+	}
+	if err != nil || m.ledger.Rows == nil {
+		return err
+	}
+	if err := m.sameTypes(tx); err != nil {
+		return err
+	}
+	lift()
+	return m.recount(tx, *m.ledger.Rows, true)
+}
+
+// Settle implements sink.Healer.
+func (m *mirror) Settle(ctx context.Context) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.ledger.Backlog.UpTo != 0 {
+		m.tries = pace{}
+		if err := m.commit(ctx, nil, m.ledger.Position); err != nil {
+			return m.classify(err)
+		}
+	}
+	switch {
+	case m.ledger.Backlog.UpTo != 0:
+		return bolt.Permanent(fmt.Errorf("the input has ended: %w", m.refused))
+	case m.ledger.Asks != 0:
+		return bolt.Permanent(fmt.Errorf("postgres: table %s may differ from the job's rows, and the input has ended: "+
+			"run the job afresh, with Config.TakeOver", m.of.Table))
+	}
+	return nil
+}

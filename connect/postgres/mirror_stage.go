@@ -1,0 +1,105 @@
+package postgres
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// This file moves a mirror's writes to the server: into the stage, or into the parameters of a statement.
+
+// stageColumns hold values as text, so the stage need not follow a change of the target. The key
+// lets a scan pass over the dead rows of earlier rounds.
+const stageColumns = "sink bigint, serial bigint, op smallint NOT NULL, vals text[] NOT NULL, " +
+	"PRIMARY KEY (sink, serial)"
+
+// The elements of vals that follow those of the columns. Rows that release 0.3 has staged have none.
+const (
+	keyHash = iota + 1
+	flawColumn
+	flawText
+)
+
+// elements returns those of vals, separated by NUL.
+func (w write) elements() string {
+	sum := sha256.Sum256([]byte(w.key))
+	all := w.values + hex.EncodeToString(sum[:16]) + "\x00" + w.flaw
+	return all[:len(all)-1]
+}
+
+// extra returns the expression for such an element.
+func (m *mirror) extra(element int) string { return fmt.Sprintf("vals[%d]", len(m.types)+element) }
+
+// serials returns the condition for the mirror's staged writes in a range.
+func (m *mirror) serials(from, to int64) string {
+	return fmt.Sprintf("sink = %d AND serial BETWEEN %d AND %d", m.id, from, to)
+}
+
+// staged returns the staged writes that meet a condition, as a relation like that of unnest.
+func (m *mirror) staged(condition string) string {
+	columns := make([]string, len(m.types))
+	for i := range columns {
+		columns[i] = fmt.Sprintf("vals[%d] AS c%d", i+1, i)
+	}
+	return fmt.Sprintf("(SELECT %s FROM %s WHERE %s) s", strings.Join(columns, ", "), m.stage, condition)
+}
+
+var copyEscapes = strings.NewReplacer(`\`, `\\`, "\n", `\n`, "\r", `\r`, "\t", `\t`, "\x00", ",")
+
+// copy stages writes: by COPY, unless the driver is not pgx or is wrapped.
+func (m *mirror) copy(tx transaction, writes []write) error {
+	if len(writes) == 0 {
+		return nil
+	}
+	copied := false
+	m.db.doing("copy")
+	err := m.db.conn.Raw(func(driver any) error {
+		conn, is := driver.(interface{ Conn() *pgx.Conn })
+		if copied = is; !is {
+			return nil
+		}
+		var text []byte
+		for _, w := range writes {
+			for _, n := range [...]int64{m.id, w.serial, int64(w.op)} {
+				text = append(strconv.AppendInt(text, n, 10), '\t')
+			}
+			text = append(append(append(text, '{'), copyEscapes.Replace(w.elements())...), "}\n"...)
+		}
+		_, err := conn.Conn().PgConn().CopyFrom(tx.ctx, bytes.NewReader(text), "COPY "+m.stage+" FROM STDIN")
+		return err
+	})
+	if err != nil || copied {
+		return err
+	}
+	writes = slices.Clone(writes)
+	for i, w := range writes {
+		vals := appendElement(nil, "{"+strings.ReplaceAll(w.elements(), "\x00", ",")+"}")
+		writes[i].values = fmt.Sprintf("%d\x00%d\x00%s", w.serial, w.op, vals)
+	}
+	rows, values := m.unnest(writes)
+	return tx.exec(fmt.Sprintf("INSERT INTO %s SELECT %d, c0::bigint, c1::smallint, c2::text[] FROM %s", m.stage, m.id, rows), values...)
+}
+
+// unnest returns writes as a relation s of texts c0, c1 and so on, and its parameters.
+func (*mirror) unnest(writes []write) (relation string, values []any) {
+	columns := make([][]byte, strings.Count(writes[0].values, "\x00"))
+	for _, w := range writes {
+		for i := range columns {
+			var element string
+			element, w.values, _ = strings.Cut(w.values, "\x00")
+			columns[i] = append(append(columns[i], ','), element...)
+		}
+	}
+	var arrays, names []string
+	for i, list := range columns {
+		values = append(values, "{"+string(list[1:])+"}")
+		arrays, names = append(arrays, fmt.Sprintf("$%d::text[]", i+1)), append(names, fmt.Sprint("c", i))
+	}
+	return fmt.Sprintf("unnest(%s) s (%s)", strings.Join(arrays, ", "), strings.Join(names, ", ")), values
+}

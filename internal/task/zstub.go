@@ -1,0 +1,3 @@
+package task
+
+func (l *loop) BadRows(int, error) {}
