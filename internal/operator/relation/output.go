@@ -79,7 +79,10 @@ func (o Output) Part(x operator.Host, to Receiver) *operator.Part {
 		to.Serial = new(int64)
 	}
 	s := &outputting{Output: o, x: x, to: to, coder: newCoder(o.Row), detach: o.Row.Detach(), row: o.Row.Make()}
-	d := &derived{name: o.Name, x: x, kernel: s, waits: true}
+	d := &derived{name: o.Name, x: x, kernel: s, waits: true, ends: true}
+	if o.NewKey != nil {
+		d.keyed = s
+	}
 	p := d.part(1)
 	if o.Watch != nil {
 		s.resends(d, p)
@@ -110,7 +113,7 @@ func (s *outputting) apply(c *changes, first bool) error {
 	}
 	if first {
 		s.calls = s.calls || s.NewKey != nil || s.Singly
-		s.countSurplus()
+		s.kept.Delete(keySurplus)
 		s.sweep(c)
 	}
 	passes := []int64{0}
@@ -136,21 +139,26 @@ func (s *outputting) apply(c *changes, first bool) error {
 	return nil
 }
 
-// countSurplus counts the rows that repeat another. A savepoint does not hold their number.
-func (s *outputting) countSurplus() {
-	s.kept.Delete(keySurplus)
+// surplus returns how many rows repeat another, if they are told singly. A savepoint does not hold that number.
+func (s *outputting) surplus() int64 {
 	if !s.Singly {
-		return
+		return 0
+	}
+	all, known := s.kept.Get(keySurplus)
+	if known {
+		return all
 	}
 	for _, n := range s.copies.All() {
-		*s.kept.Entry(keySurplus) += n - 1
+		all += n - 1
 	}
+	s.kept.Put(keySurplus, all)
+	return all
 }
 
 func (s *outputting) commit() {
 	*s.to.Serial++
 	s.kept.Put(keyBegun, *s.to.Serial)
-	s.to.Commit(s.rows.Len() + int(number(s.kept, keySurplus, 0)))
+	s.to.Commit(s.rows.Len() + int(s.surplus()))
 }
 
 // sweep deletes the rows that the first round of a generation lacks.
@@ -243,13 +251,13 @@ func (s *outputting) set(key []byte, was, is, round int64) {
 			s.detach(stored)
 		}
 	}
+	if s.Singly && max(was, is) > 1 {
+		s.kept.Put(keySurplus, s.surplus()+max(is, 1)-max(was, 1))
+	}
 	if is > 1 {
 		*s.copies.At(key) = is
 	} else if was > 1 {
 		s.copies.Delete(operator.View(key))
-	}
-	if s.Singly && max(was, is) > 1 {
-		*s.kept.Entry(keySurplus) += max(is, 1) - max(was, 1)
 	}
 	s.calls = true
 	s.tell(key, was, is, round-generation(round))

@@ -72,7 +72,8 @@ func (r *resender) finish() {
 // current reports whether the stored rows are a result of this program.
 func (r *resender) current() bool {
 	d := r.of
-	return d.loaded() && number(d.kept, keyBroken, 0) == 0 && number(r.kept, keyBegun, 0) != 0 && !d.redeployed()
+	waits := !d.loaded() || number(d.kept, keyBroken, 0) != 0 || number(d.kept, keyPutOff, 0) == 1
+	return !waits && number(r.kept, keyBegun, 0) != 0 && !d.redeployed()
 }
 
 func (r *resender) resend() {

@@ -1,3 +1,0 @@
-package task
-
-func (l *loop) BadRows(int, error) {}
