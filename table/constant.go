@@ -22,7 +22,8 @@ func Constant[T any](t *stream.Topology, name string, rows ...T) Table[T] {
 }
 
 func constant(t *stream.Topology, c *relation.Constant, rows []operator.Ref) handle {
-	empty := Load(stream.From(t, c.Name+"-start", stream.Slice[bool]()), c.Name+"-empty", func(bool) bool { return true })
+	nothing := stream.From(t, c.Name+"-start", stream.Slice[bool]())
+	empty := Load(nothing, c.Name+"-empty", func(bool) bool { return true })
 	s := step{Name: c.Name, Kind: meaning.TableConstant, Semantics: "constant rows", Make: c.Part}
 	s.Inputs = []operator.DeclaredInput{empty.items(c.Name+"-keys", bytesKey(), c.Itemizer)}
 	s.keeps(c.Row)

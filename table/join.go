@@ -129,7 +129,9 @@ func (j joined) add(name string, pairs relation.Types, pair func(pair, left, rig
 	for i, suffix := range []string{"-left", "-right"} {
 		s.Inputs = append(s.Inputs, j.tables[i].items(name+suffix, j.sides[i].Key, func() relation.Itemizer { return j.sides[i].Itemizer(byte(i)) }))
 	}
-	s.Make = relation.Join{Name: name, Sides: j.sides, Pairs: pairs, Pair: pair, Where: j.where, Unpaired: j.unpaired}.Part
+	s.Make = relation.Join{
+		Name: name, Sides: j.sides, Pairs: pairs, Pair: pair, Where: j.where, Unpaired: j.unpaired,
+	}.Part
 	s.needs(j.has)
 	if j.sides[1].Bare {
 		s.keeps(j.sides[0].Row)

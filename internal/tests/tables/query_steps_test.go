@@ -41,7 +41,8 @@ func (c *composer) united(first query, depth int) query {
 		q := c.second(depth)
 		parts, others, text = append(parts, q), append(others, q.table), text+", "+q.text
 	}
-	return query{table.Union(c.name("union"), first.table, others...).Parallel(c.tasks()), func(db database) (all []row) {
+	union := table.Union(c.name("union"), first.table, others...).Parallel(c.tasks())
+	return query{union, func(db database) (all []row) {
 		for _, q := range parts {
 			all = append(all, q.compute(db)...)
 		}
@@ -77,7 +78,8 @@ func (c *composer) recomputed(in query, _ int) query {
 		}
 		return *group(r)
 	}
-	return query{table.Over(in.table, c.name("over"), group, rank, f).Parallel(c.tasks()), func(db database) (all []row) {
+	results := table.Over(in.table, c.name("over"), group, rank, f).Parallel(c.tasks())
+	return query{results, func(db database) (all []row) {
 		for _, rows := range groups(in.compute(db), number) {
 			slices.SortFunc(rows, compareRows)
 			f(rows, func(r row) { all = append(all, r) })

@@ -178,10 +178,11 @@ func (w *world) agrees(when string) {
 // differences returns some rows in which a mirror differs from its view. It compares texts, so scales count too.
 func (w *world) differences(name string) (lines []string) {
 	rows, err := w.db.Query(fmt.Sprintf(`
-		WITH want AS (SELECT ROW(v.*)::text AS r FROM public.%[1]s v),
-			got AS (SELECT ROW(v.*)::text AS r FROM got.%[1]s v)
+		WITH want AS (SELECT ROW(%[2]s)::text AS r FROM public.%[1]s),
+			got AS (SELECT ROW(%[2]s)::text AS r FROM got.%[1]s)
 		(SELECT '%[1]s lacks ' || r FROM (TABLE want EXCEPT ALL TABLE got) d ORDER BY 1 LIMIT 3) UNION ALL
-		(SELECT '%[1]s has   ' || r FROM (TABLE got EXCEPT ALL TABLE want) d ORDER BY 1 LIMIT 3)`, name))
+		(SELECT '%[1]s has   ' || r FROM (TABLE got EXCEPT ALL TABLE want) d ORDER BY 1 LIMIT 3)`,
+		name, w.columns(name)))
 	must.Do(w, err)
 	defer rows.Close()
 	for rows.Next() {
@@ -191,4 +192,13 @@ func (w *world) differences(name string) (lines []string) {
 	}
 	must.Do(w, rows.Err())
 	return lines
+}
+
+// columns lists those of a view. It writes intervals in days, since 24 hours and 1 day are equal and have two texts.
+func (w *world) columns(name string) (list string) {
+	must.Do(w, w.db.QueryRow(`
+		SELECT string_agg(format(CASE data_type WHEN 'interval' THEN 'justify_hours(%I)' ELSE '%I' END, column_name),
+			', ' ORDER BY ordinal_position)
+		FROM information_schema.columns WHERE table_schema = 'public' AND table_name = $1`, name).Scan(&list))
+	return list
 }

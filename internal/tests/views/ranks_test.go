@@ -182,7 +182,8 @@ func quarterChart(s shop) table.Table[ChartDay] {
 		table.Count[Order]())
 	days := table.Join(table.Constant(s.job, "chart-quarter", quarter...), counts, dayOf,
 		func(e stream.Entry[time.Time, int64]) time.Time { return e.Key }).Left("chart-days")
-	return table.Over(days, "chart", whole, func(d day) time.Time { return d.Left }, func(days []day, out func(ChartDay)) {
+	date := func(d day) time.Time { return d.Left }
+	return table.Over(days, "chart", whole, date, func(days []day, out func(ChartDay)) {
 		for i, d := range days {
 			week, sum := days[max(0, i-6):i+1], int64(0)
 			for _, d := range week {

@@ -43,7 +43,9 @@ func carrierTimes(s shop) table.Table[CarrierTimes] {
 	late := func(s Shipment) bool { return s.PromisedOn != nil && dayOf(*s.DeliveredAt).After(*s.PromisedOn) }
 	took := func(s Shipment) time.Duration { return s.DeliveredAt.Sub(s.ShippedAt) }
 	seconds := table.Avg(func(s Shipment) decimal.Decimal { return decimal.New(took(s).Microseconds(), 6) })
-	hours := table.Then(seconds, func(d decimal.Decimal) decimal.Decimal { return d.Div(decimal.FromInt(3600)).Round(1) })
+	hours := table.Then(seconds, func(d decimal.Decimal) decimal.Decimal {
+		return d.Div(decimal.FromInt(3600)).Round(1)
+	})
 	return table.Aggregate(s.shipments, "carriers",
 		func(s Shipment) CarrierTimes { return CarrierTimes{Carrier: valueOr(s.Carrier, "unknown")} },
 		func(r *CarrierTimes) table.Fields[Shipment] {
