@@ -20,6 +20,7 @@ type Operator struct {
 	Warnings []string
 	Inputs   []Input
 	Display  Display
+	Watches  bool // it ticks only to watch the mirror of a table, which earlier rules did not
 }
 
 // A Display is topology.Display, before its texts are made safe to show.
@@ -126,10 +127,22 @@ const (
 	TableTop    Kind = "table-top"
 	TableEnrich Kind = "table-enrich"
 	TableOutput Kind = "table-output"
+
+	TableConstant Kind = "table-constant"
+	TableUnion    Kind = "table-union"
+	TableExcept   Kind = "table-except"
+	TableOver     Kind = "table-over"
+	TableCompare  Kind = "table-compare"
 )
 
 // Derived reports whether state of the kind follows from base tables, so that no savepoint has it.
-func (k Kind) Derived() bool { return k == TableJoin || k == TableGroup || k == TableTop }
+func (k Kind) Derived() bool {
+	switch k {
+	case TableJoin, TableGroup, TableTop, TableConstant, TableUnion, TableExcept, TableOver, TableCompare:
+		return true
+	}
+	return false
+}
 
 // HasRows reports whether all input of a step of the kind is changes of tables.
 func (k Kind) HasRows() bool { return k == BaseTable || k == TableOutput || k.Derived() }
