@@ -141,7 +141,7 @@ func TestDebezium(t *testing.T) {
 		truncated := func(all []*kgo.Record) []*kgo.Record { return all[:3] }
 		carts(1, truncated).was("2")
 		carts(2, truncated).fails("it truncates the table", "one partition")
-		carts(1, slices.Clip).fails("changed primary key", "[Notes]", "REPLICA IDENTITY FULL")
+		carts(1, slices.Clip).shows("changed primary key", "[Notes]", "REPLICA IDENTITY FULL")
 	})
 }
 
@@ -164,7 +164,7 @@ func TestDebeziumMissesLargeValue(t *testing.T) {
 	put(1, "__debezium_unavailable_value")
 	put(2, "last")
 	b.Fake.Compact()
-	w.of(carts).fails("compaction may have removed", "[Notes]")
+	w.of(carts).shows("compaction may have removed", "[Notes]")
 }
 
 // decodeItem decodes one of the recorded events of items.

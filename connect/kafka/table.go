@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"unsafe"
 
 	"github.com/askback/askback/connect"
@@ -34,6 +35,7 @@ const (
 	// then lacks their changes.
 	AcceptLoss
 	// DropUndecodable drops and counts the records that cannot be decoded. Their keys keep the rows that they had.
+	// Without it, results stay as they are until each such key has a later record.
 	DropUndecodable
 )
 
@@ -62,6 +64,7 @@ func KeyedTable[K, V any](t *stream.Topology, name string, config Config, keys f
 		var copies slab
 		return func(ctx context.Context, r *rawRecord, p unsafe.Pointer) error {
 			e := (*event[Row[K, V]])(p)
+			*e = event[Row[K, V]]{}
 			if r.key == nil {
 				return errors.New("it has no key, and a table has one row for each key")
 			}
@@ -74,7 +77,8 @@ func KeyedTable[K, V any](t *stream.Topology, name string, config Config, keys f
 			return decode(ctx, r, r.value, &e.Row.Value)
 		}, nil
 	}
-	return tableOf[Row[K, V]](t, name, &settings{config: config, format: source.FormatOf(values), with: with}, topic, options)
+	s := &settings{config: config, format: source.FormatOf(values), with: with}
+	return tableOf[Row[K, V]](t, name, newLoader(s, name+"-topic", topic, reflect.TypeFor[Row[K, V]](), options))
 }
 
 // Debezium returns the table whose change events Debezium writes to a topic. The format is
@@ -92,17 +96,23 @@ func Debezium[T any](t *stream.Topology, name string, config Config, f format.Fo
 		}
 		decode, c := withSchemaID(untyped.Of.(format.Decoder[debezium.Change[T]]), valueSchemaID), new(debezium.Change[T])
 		return func(ctx context.Context, r *rawRecord, p unsafe.Pointer) error {
-			if *c = (debezium.Change[T]{Op: debezium.Delete}); r.value != nil {
-				if err := decode(ctx, r, r.value, c); err != nil {
-					return err
-				}
+			var err error
+			*c = debezium.Change[T]{Op: debezium.Delete}
+			if r.value != nil {
+				err = decode(ctx, r, r.value, c)
+			}
+			if err != nil && badFields(err) == nil {
+				return err
 			}
 			e := (*event[T])(p)
-			e.Row = c.Row
-			return e.Edit.change(ctx, keys, r, c.Op, c.Unchanged)
+			*e = event[T]{Row: c.Row}
+			return e.Edit.change(ctx, keys, r, c.Op, c.Unchanged, err)
 		}, nil
 	}
-	return tableOf[T](t, name, &settings{config: config, format: source.FormatOf(f), with: with}, topic, options)
+	s := &settings{config: config, format: source.FormatOf(f), with: with}
+	l := newLoader(s, name+"-topic", topic, reflect.TypeFor[T](), options)
+	l.changes = true
+	return tableOf[T](t, name, l)
 }
 
 // An event is what the source of a table emits. Code that does not know R sees its first field.
@@ -114,14 +124,16 @@ type event[R any] struct {
 type edit struct {
 	Op   uint8
 	Key  string
-	Keep []string // the fields that a put leaves as they are
+	Keep []string // the fields that a put leaves as they are; see also fail
 }
 
 const (
 	opPut = iota
 	opDelete
 	opClear
-	opEnd // of a transaction
+	opEnd     // of a transaction
+	opFail    // the key has no valid row
+	opPutFail // a put of the fields that are valid, and then opFail
 )
 
 // set keeps the key.
@@ -138,8 +150,9 @@ type changeKeys interface {
 	Identity(ctx context.Context, id, key []byte) ([]byte, error)
 }
 
-// change sets the edit of a change event.
-func (e *edit) change(ctx context.Context, keys changeKeys, r *rawRecord, op debezium.Op, unchanged []string) error {
+// change sets the edit of a change event. Bad is nil, or the error of some of its fields.
+func (e *edit) change(ctx context.Context, keys changeKeys, r *rawRecord, op debezium.Op, unchanged []string,
+	bad error) error {
 	switch {
 	case op == debezium.Truncate:
 		e.Op = opClear
@@ -147,7 +160,10 @@ func (e *edit) change(ctx context.Context, keys changeKeys, r *rawRecord, op deb
 	case r.key == nil:
 		return errors.New("it has no key: give the table a primary key, or set the connector's message.key.columns")
 	case op != debezium.Update && len(unchanged) > 0:
-		return fmt.Errorf("it adds a row, as for a changed primary key, without the large values of the fields %v: %s", unchanged, sendLarge)
+		err := fmt.Errorf("it adds a row, as for a changed primary key, without the large values of the fields %v: %s",
+			unchanged, sendLarge)
+		bad = fieldsError{err, slices.Concat(unchanged, badFields(bad))}
+		unchanged = nil
 	}
 	key, err := keys.Identity(ctx, r.header(keySchemaID), r.key)
 	if err != nil {
@@ -155,7 +171,7 @@ func (e *edit) change(ctx context.Context, keys changeKeys, r *rawRecord, op deb
 	}
 	e.set(key, op == debezium.Delete)
 	e.Keep = unchanged
-	return nil
+	return bad
 }
 
 const sendLarge = "leave them out of the row, or give the table REPLICA IDENTITY FULL and have Debezium take a snapshot into a new topic"
@@ -170,11 +186,10 @@ type tableSource[E any] struct {
 // Endless reports whether the source never ends; see stream.Source.
 func (s tableSource[E]) Endless() bool { return !s.bounded }
 
-// tableOf returns the table of the events that s.with makes, which must be of type event[R].
-func tableOf[R any](t *stream.Topology, name string, s *settings, topic string, options []TableOption) table.Table[R] {
-	l := newLoader(s, name+"-topic", topic, reflect.TypeFor[R](), options)
+// tableOf returns the table of the events of a loader, which must be of type event[R].
+func tableOf[R any](t *stream.Topology, name string, l *loader) table.Table[R] {
 	isRecord := func(e event[R]) bool { return e.Edit.Op != opEnd }
-	from := tableSource[event[R]]{(*connect.Source[event[R]])(unsafe.Pointer(l.source())), l.ends, topic, isRecord}
+	from := tableSource[event[R]]{(*connect.Source[event[R]])(unsafe.Pointer(l.source())), l.ends, l.topic, isRecord}
 	// No replay could repeat the reads: compaction changes the topic, and ends follow the clock.
 	events := stream.From(t, l.step, from).Parallel(1).LogAhead(true)
 	if l.drops {
@@ -189,6 +204,14 @@ func tableOf[R any](t *stream.Topology, name string, s *settings, topic string, 
 			to.Delete(e.Edit.Key)
 		case opClear:
 			to.Clear()
+		case opFail, opPutFail:
+			why, fields, keep := e.Edit.failure()
+			if e.Edit.Op == opPutFail {
+				to.Patch(e.Edit.Key, e.Row, keep)
+			}
+			for _, field := range fields {
+				to.Fail(e.Edit.Key, field, errors.New(why))
+			}
 		}
 		return nil
 	})

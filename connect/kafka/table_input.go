@@ -22,6 +22,7 @@ type loader struct {
 	step, topic string
 	layout      uint32 // of the rows
 	ends, drops bool
+	changes     bool // the records are Debezium's
 }
 
 // wholeTopic names that partition.
@@ -32,7 +33,9 @@ func newLoader(s *settings, step, topic string, row reflect.Type, options []Tabl
 	s.orElse = "; to load the table from what the topic has now, start with --drop-state " + step
 	sum := fnv.New32a()
 	describeType(sum, row, nil)
-	return &loader{s, step, topic, sum.Sum32(), slices.Contains(options, Bounded), slices.Contains(options, DropUndecodable)}
+	l := &loader{set: s, step: step, topic: topic, layout: sum.Sum32()}
+	l.ends, l.drops = slices.Contains(options, Bounded), slices.Contains(options, DropUndecodable)
+	return l
 }
 
 // describeType writes what decides how records become values of a type, so not its name.
@@ -86,6 +89,11 @@ type load struct {
 	Layout uint32  `json:"layout"`
 	Loaded bool    `json:"loaded"` // a transaction has ended
 	Places []place `json:"partitions"`
+
+	Bad     bool  `json:"bad,omitempty"`     // the last record of some key gives no row
+	Patched bool  `json:"patched,omitempty"` // a record has left large values as they were
+	Grown   bool  `json:"grown,omitempty"`   // partitions were added, so keys may have moved
+	Shape   shape `json:"shape,omitzero"`
 }
 
 // A place is how far a load has come in a partition.
@@ -94,6 +102,7 @@ type place struct {
 	Goal  int64 `json:"goal"`            // the table is loaded at this offset
 	Fresh int64 `json:"fresh"`           // when it had last read all that there was, in Unix milliseconds
 	Doubt int64 `json:"doubt,omitempty"` // a record before this offset may follow one of its key that was missed
+	Seen  int64 `json:"seen,omitempty"`  // the table has had the records before this offset, which are read again
 }
 
 type move struct {
@@ -152,27 +161,24 @@ func (l *loader) partitions(from, to int) (ids []partitionID) {
 
 // Open implements connect.Input.
 func (in *tableInput) Open(_ context.Context, _ string, at tablePosition) (connect.Reader[source.InPlace, tablePosition], error) {
-	r := &tableReader{tableInput: in, count: at.Count}
-	if !in.reads(at.Load) {
-		return r, nil
+	r := &tableReader{tableInput: in, count: at.Count, starting: true}
+	if in.continues(at.Load) {
+		return r, r.resume(at.now())
 	}
-	r.load = at.now()
-	for _, p := range r.load.Places {
-		if err := r.follow(p); err != nil {
-			return nil, err
-		}
+	if at.Load != nil && at.Load.Topic == in.topic {
+		r.earlier = at.now()
 	}
 	return r, nil
 }
 
-// reads reports whether a load is one of this topic into this type of rows.
-func (l *loader) reads(was *load) bool {
-	return was != nil && was.Topic == l.topic && was.Layout == l.layout
+// continues reports whether a load goes on as it is. It does not if this program may make other rows of its records.
+func (l *loader) continues(was *load) bool {
+	return was != nil && was.Topic == l.topic && was.Layout == l.layout && !was.Bad
 }
 
 // Resumes implements source.Resumer.
 func (in *tableInput) Resumes(_ string, at any) bool {
-	return !in.ends || !in.reads(at.(*tablePosition).Load)
+	return !in.ends || !in.continues(at.(*tablePosition).Load)
 }
 
 // Gone implements source.Prober. The reader finds each loss itself, and mends it or fails.

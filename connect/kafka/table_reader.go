@@ -31,6 +31,11 @@ type tableReader struct {
 	all   []*track
 	count int64
 
+	earlier  *load // whose records are to be read again; see readAgain
+	starting bool  // no transaction ends before the records that were there at the start
+	// bad has the keys whose last record gives no row, with the fields at fault; none: all.
+	bad map[string][]string
+
 	into *connect.Batch[source.InPlace, tablePosition]
 	at   tablePosition // behind what the running Read has added
 
@@ -46,6 +51,7 @@ type track struct {
 	cursor
 	place  // its position is the cursor's
 	decode decodeFunc
+	event  changeEvent // what decode has read last; nil unless the records are Debezium's
 	prefix string
 	head   rawRecord
 	has    bool // head is the next record; it is of the first run
@@ -55,6 +61,7 @@ type track struct {
 // A retention is what the settings of a topic say about its records.
 type retention struct {
 	expires    bool          // the brokers may delete the last record of a key
+	compacts   bool          // they may remove a record that has a successor
 	tombstones time.Duration // how long they keep these
 	asked      time.Time
 }
@@ -87,15 +94,16 @@ func (r *tableReader) Read(ctx context.Context, into *connect.Batch[source.InPla
 		case r.ends && reached: // the end of the stream ends the transaction
 			into.Skip(r.settle())
 			return io.EOF
-		case r.ends, !r.load.Loaded && !reached:
-		case !r.load.Loaded, r.open >= endRecords, r.open > 0 && rests, time.Since(r.endedAt) >= endEvery:
+		case r.ends, r.catchesUp() && !reached:
+		case r.catchesUp(), r.open >= endRecords, r.open > 0 && rests, time.Since(r.endedAt) >= endEvery:
 			r.load.Loaded, r.open, r.endedAt = true, 0, time.Now()
+			r.starting = false
 			r.mark(opEnd)
 		}
 		if r.count != began {
 			into.Skip(r.settle())
 		}
-		if r.count != began || rests && r.load.Loaded {
+		if r.count != began || rests && !r.catchesUp() {
 			return nil
 		}
 		if err := r.Wait(ctx); err != nil {
@@ -103,6 +111,9 @@ func (r *tableReader) Read(ctx context.Context, into *connect.Batch[source.InPla
 		}
 	}
 }
+
+// catchesUp reports whether the next transaction ends at the goals.
+func (r *tableReader) catchesUp() bool { return r.starting || !r.load.Loaded }
 
 // Wait implements connect.Waiter.
 func (r *tableReader) Wait(ctx context.Context) error {
@@ -119,7 +130,7 @@ func (r *tableReader) Close() error {
 	for _, t := range r.all {
 		t.Close()
 	}
-	r.all, r.load = nil, nil
+	r.all, r.load, r.bad = nil, nil, nil
 	return nil
 }
 
@@ -134,7 +145,7 @@ func (r *tableReader) settle() tablePosition {
 	return r.at
 }
 
-func (t *track) here() place { return place{t.at, t.Goal, t.Fresh, t.Doubt} }
+func (t *track) here() place { return place{t.at, t.Goal, t.Fresh, t.Doubt, t.Seen} }
 
 // mark adds an event that is no record.
 func (r *tableReader) mark(op uint8) {
@@ -144,10 +155,28 @@ func (r *tableReader) mark(op uint8) {
 	r.into.AddRecord(connect.Place{Prefix: r.topic + " event ", Number: r.count}, nil, source.InPlace{}, r.settle())
 }
 
+// resume goes on with a load at its places.
+func (r *tableReader) resume(l *load) error {
+	r.load = l
+	for _, p := range l.Places {
+		if err := r.follow(p); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func (r *tableReader) follow(p place) error {
 	id := partitionID{r.topic, int32(len(r.all))}
-	decode, err := r.c.decoder(id)
-	t := &track{cursor: cursor{consumer: r.c, id: id, at: p.position}, place: p, decode: decode, prefix: fmt.Sprintf("%v@", id)}
+	decoder, err := r.set.format.NewDecoder()
+	if err != nil {
+		return bolt.Permanent(err)
+	}
+	t := &track{cursor: cursor{consumer: r.c, id: id, at: p.position}, place: p, prefix: fmt.Sprintf("%v@", id)}
+	t.decode, err = r.set.with(decoder, id)
+	if r.changes {
+		t.event, _ = decoder.Of.(changeEvent)
+	}
 	t.passes = func(ctx context.Context, high int64) (bool, error) {
 		if err := r.askRetention(ctx); err != nil || r.keeps.expires {
 			return false, err
@@ -160,6 +189,11 @@ func (r *tableReader) follow(p place) error {
 
 // discover follows the partitions that are new, and begins a load if one is due.
 func (r *tableReader) discover(ctx context.Context) error {
+	if r.earlier != nil {
+		if err := r.readAgain(ctx); err != nil {
+			return err
+		}
+	}
 	now, begins := time.Now(), r.load == nil
 	if !begins && now.Sub(r.listedAt) < time.Second {
 		return nil
@@ -175,6 +209,12 @@ func (r *tableReader) discover(ctx context.Context) error {
 	from := len(r.all)
 	if !begins && r.ends && r.load.Loaded { // Bounded is new, and goes by the present ends
 		from = 0
+	}
+	if r.listedAt.IsZero() && !r.ends { // each start catches up with the present ends
+		from = 0
+	}
+	if !begins && len(topic.leaders) > len(r.all) {
+		r.load.Grown = true
 	}
 	ids := r.partitions(from, len(topic.leaders))
 	// A goal is the high watermark: committed records may lie behind a transaction that is open.
@@ -228,7 +268,9 @@ func (r *tableReader) askRetention(ctx context.Context) error {
 		millis = (24 * time.Hour).Milliseconds()
 		slog.Warn("kafka: the brokers do not tell delete.retention.ms, so the table takes it for a day: grant the user the ACL DescribeConfigs", "topic", r.topic)
 	}
-	r.keeps = retention{strings.TrimSpace(configs["cleanup.policy"]) != "compact", time.Duration(min(millis, 1<<42)) * time.Millisecond, time.Now()}
+	policy := strings.TrimSpace(configs["cleanup.policy"])
+	tombstones := time.Duration(min(millis, 1<<42)) * time.Millisecond
+	r.keeps = retention{policy != "compact", policy != "delete", tombstones, time.Now()}
 	return nil
 }
 
@@ -288,7 +330,7 @@ func (r *tableReader) peek(ctx context.Context, t *track) (err error) {
 			continue
 		}
 		run := &t.runs[0]
-		if run.sparse {
+		if run.sparse && run.next > t.Seen {
 			high, _ := t.heard()
 			if err := r.passGap(ctx, t, high); err != nil {
 				return err
@@ -346,22 +388,41 @@ func (r *tableReader) step(t *track, to int64) {
 	}
 }
 
+// stopsReading reports whether an error is not about the record at which it came.
+func stopsReading(ctx context.Context, err error) bool {
+	return bolt.IsOutage(err) || bolt.IsPermanent(err) || err != nil && ctx.Err() != nil
+}
+
+// decode writes the event of a partition's next record into the first slot.
+func (r *tableReader) decode(ctx context.Context, t *track, limit sizes.Limit) error {
+	record := &t.head
+	err := limit.Check(len(record.key) + len(record.value) + len(record.headers) - 1)
+	if err != nil {
+		return err
+	}
+	err = t.decode(ctx, record, r.Slot(0))
+	e := (*edit)(r.Slot(0))
+	switch {
+	case e.Op == opClear && len(r.all) > 1:
+		return errors.New("it truncates the table, and has no order among the records of other partitions: " +
+			"have Debezium take a snapshot into a new topic of one partition")
+	case len(e.Keep) > 0 && record.offset < t.Doubt && record.offset >= t.Seen:
+		return fmt.Errorf("it lacks the large values of the fields %v, "+
+			"and compaction may have removed their last change: %s", e.Keep, sendLarge)
+	}
+	return err
+}
+
 // add adds the next record of a partition.
 func (r *tableReader) add(ctx context.Context, t *track, limit sizes.Limit) error {
 	where, record := connect.Place{Prefix: t.prefix, Number: t.head.offset}, &t.head
 	r.Reserve(1)
-	err := limit.Check(len(record.key) + len(record.value) + len(record.headers) - 1)
-	if err == nil {
-		err = t.decode(ctx, record, r.Slot(0))
+	err := r.decode(ctx, t, limit)
+	if err == nil || !r.drops && !stopsReading(ctx, err) {
+		err = r.judge(ctx, t, err, limit)
 	}
-	switch e := (*edit)(r.Slot(0)); {
-	case bolt.IsOutage(err) || bolt.IsPermanent(err) || err != nil && ctx.Err() != nil:
+	if stopsReading(ctx, err) {
 		return fmt.Errorf("decode %s: %w", where, err)
-	case err != nil:
-	case e.Op == opClear && len(r.all) > 1:
-		err = errors.New("it truncates the table, and has no order among the records of other partitions: have Debezium take a snapshot into a new topic of one partition")
-	case len(e.Keep) > 0 && record.offset < t.Doubt:
-		err = fmt.Errorf("it lacks the large values of the fields %v, and compaction may have removed their last change: %s", e.Keep, sendLarge)
 	}
 	if err != nil && !r.drops {
 		return bolt.Permanent(fmt.Errorf("kafka: %s: %w; to go on without such records, declare kafka.DropUndecodable", where, err))

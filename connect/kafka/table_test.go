@@ -260,7 +260,7 @@ func refusesUndecodable(t *testing.T, b *kafkatest.Broker) {
 	putRows(b, topic, 0, "a=1", "a=x", "b=2")
 	putTexts(b, topic, 0, "3")
 	w := newWatched(t).of(shownRows(b, format.JSON[int](), topic))
-	w.fails(topic+"/0@1", "kafka.DropUndecodable")
+	w.fails(topic+"/0@3", "kafka.DropUndecodable")
 	w.of(shownRows(b, format.JSON[int](), topic, kafka.DropUndecodable)).was("a=1 b=2")
 	newWatched(t).topic(b, topic).fails(topic+"/0@3", "it has no key")
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -133,6 +134,9 @@ func selectFor(ctx context.Context, from Source, q Query, fresh bool) (*selectio
 			if step.Settings.Kind == meaning.BaseTable && t.layout.kind == "text" && strings.Contains(*q.Key, ",") { // the columns of a primary key
 				t.keys = append(t.keys, []byte(strings.ReplaceAll(*q.Key, ",", "\x00")))
 			}
+			if step.Settings.Kind == meaning.BaseTable && t.layout.kind == "text" {
+				t.keys = append(t.keys, quotedKeys(*q.Key)...)
+			}
 			for _, key := range t.keys {
 				if !slices.ContainsFunc(s.keys, func(other []byte) bool { return string(other) == string(key) }) {
 					s.keys = append(s.keys, key)
@@ -145,6 +149,19 @@ func selectFor(ctx context.Context, from Source, q Query, fresh bool) (*selectio
 		return nil, wrong
 	}
 	return s, nil
+}
+
+// quotedKeys returns what a table of Debezium may store for a primary key: each of its columns in quotes.
+func quotedKeys(text string) [][]byte {
+	keys := [][]byte{strconv.AppendQuote(nil, text)}
+	if !strings.Contains(text, ",") {
+		return keys
+	}
+	var columns []byte
+	for column := range strings.SplitSeq(text, ",") {
+		columns = strconv.AppendQuote(columns, column)
+	}
+	return append(keys, columns)
 }
 
 // Rows yields what a step holds. An error is the last thing that it yields. A key that the step does not have is none.

@@ -60,7 +60,7 @@ func (changes[C]) NewEncoder() (format.Encoder[C], error) {
 func (f changes[C]) NewDecoder() (format.Decoder[C], error) {
 	columns, err1 := columnsOf(f.row)
 	read, err2 := f.reader()
-	return typed[C]{&decoder{columns, read, lossOf(f.row, columns)}}, cmp.Or(err1, err2)
+	return typed[C]{&decoder{columns: columns, read: read, lost: lossOf(f.row, columns)}}, cmp.Or(err1, err2)
 }
 
 type typed[C any] struct{ *decoder }
@@ -78,16 +78,19 @@ type decoder struct {
 	columns []column
 	read    Reader
 	lost    reading.Loss
+	last    lastEvent
 }
 
 func (d *decoder) decode(ctx context.Context, id, record []byte, v any) error {
 	d.lost.Tell(ctx)
+	d.last.envelope = nil
 	schema, value, err := d.read(ctx, id, record)
 	if err != nil {
 		return err
 	}
 	change := reflect.ValueOf(v).Elem()
 	envelope, _ := value.(map[string]any)
+	d.last.envelope = envelope
 	op, _ := envelope["op"].(string)
 	after, hasRow := envelope["after"].(map[string]any)
 	switch change.Field(0).SetString(op); {
@@ -99,6 +102,7 @@ func (d *decoder) decode(ctx context.Context, id, record []byte, v any) error {
 	}
 	schema = cmp.Or(schema, unknown).field("after")
 	var unchanged []string
+	var bad fieldsError
 	for i := range d.columns {
 		c := &d.columns[i]
 		value, has := after[c.name]
@@ -106,23 +110,44 @@ func (d *decoder) decode(ctx context.Context, id, record []byte, v any) error {
 		switch {
 		case !has && c.optional:
 		case !has:
-			return fmt.Errorf("it has no column %s, but %v: name the column of field %s by the tag `db`, or if it was added later, give it the tag `debezium:\"optional\"`",
+			err = fmt.Errorf("it has no column %s, but %v: name the column of field %s by the tag `db`, or if it was added later, give it the tag `debezium:\"optional\"`",
 				c.name, slices.Sorted(maps.Keys(after)), c.field)
 		case unavailable(value):
 			unchanged = append(unchanged, c.field)
 		case value == nil && op == "u" && envelope["before"] == nil && c.mayBeLarge(field.Type(), s):
-			return fmt.Errorf("column %s is NULL, which Debezium also writes for a large array of its type that has not changed: give the table REPLICA IDENTITY FULL "+
+			err = fmt.Errorf("column %s is NULL, which Debezium also writes for a large array of its type that has not changed: give the table REPLICA IDENTITY FULL "+
 				"and take a new snapshot, or if no row comes near 2 kB, give field %s the tag `debezium:\"short\"`", c.name, c.field)
 		default:
-			if err := c.set(field, s, value); err != nil {
-				return fmt.Errorf("column %s, field %s: %w", c.name, c.field, err)
+			err = c.set(field, s, value)
+			if err != nil {
+				err = fmt.Errorf("column %s, field %s: %w", c.name, c.field, err)
+				break
 			}
 			c.checkDocument(ctx, field.Type(), value)
 		}
+		if err != nil {
+			field.SetZero()
+			bad = fieldsError{cmp.Or(bad.error, err), append(bad.fields, c.field)}
+			err = nil
+		}
 	}
 	change.Field(1).Set(reflect.ValueOf(unchanged))
+	if bad.error != nil {
+		return bad
+	}
 	return nil
 }
+
+// A fieldsError is the error of the first field that an event cannot fill. The other fields have been set.
+type fieldsError struct {
+	error
+	fields []string
+}
+
+func (e fieldsError) Unwrap() error { return e.error }
+
+// BadFields names all the fields that the event cannot fill.
+func (e fieldsError) BadFields() []string { return e.fields }
 
 // Identity returns the values of a key's columns, in the order of their names.
 func (d *decoder) Identity(ctx context.Context, id, key []byte) (identity []byte, err error) {
@@ -131,7 +156,8 @@ func (d *decoder) Identity(ctx context.Context, id, key []byte) (identity []byte
 	if err != nil || !ok {
 		return nil, cmp.Or(err, errors.New("it has no columns: give the connector the same converter for keys and values"))
 	}
-	for _, name := range slices.Sorted(maps.Keys(columns)) {
+	d.last.key = namesOf(columns, d.last.key)
+	for _, name := range d.last.key {
 		identity = strconv.AppendQuote(identity, fmt.Sprint(columns[name]))
 	}
 	return identity, nil

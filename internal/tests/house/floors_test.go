@@ -41,7 +41,7 @@ var house = []string{
 	"internal/metrics/probe", "internal/testkit/janitor", "internal/testkit/pgtest", "internal/testkit/s3test",
 	"internal/testkit/netlab", "internal/testkit/kubetest",
 	"internal/testkit/disktest", "internal/transport/natscheck", "internal/transport/jsapi",
-	"internal/testkit/kafkatest/broker", "internal/testkit/kafkatest",
+	"internal/testkit/kafkatest/broker", "internal/testkit/kafkatest", "internal/testkit/debeziumtest",
 
 	// The engine of state on disk, above what its tests need.
 	"state/disk",

@@ -27,7 +27,10 @@ var (
 var cheap = []string{"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData"}
 
 // Install fetches Kafka's jars into the user's cache, unless they are there, and returns the class path.
-func Install(ctx context.Context) (string, error) {
+func Install(ctx context.Context) (string, error) { return InstallTool(ctx, "kafka", pom, tool) }
+
+// InstallTool is Install for the dependencies of any pom.xml, and the source of a class Tool that uses them.
+func InstallTool(ctx context.Context, name string, pom, tool []byte) (string, error) {
 	for _, program := range []string{"java", "javac", "mvn"} {
 		if _, err := exec.LookPath(program); err != nil {
 			return "", ErrMissing
@@ -35,20 +38,20 @@ func Install(ctx context.Context) (string, error) {
 	}
 	cache, err := os.UserCacheDir()
 	if err != nil {
-		return "", fmt.Errorf("install Kafka: %w", err)
+		return "", fmt.Errorf("install %s: %w", name, err)
 	}
 	sum := sha256.Sum256(bytes.Join([][]byte{pom, tool}, nil))
-	dir := filepath.Join(cache, "askback", "kafka", fmt.Sprintf("%x", sum[:8]))
+	dir := filepath.Join(cache, "askback", name, fmt.Sprintf("%x", sum[:8]))
 	if _, err := os.Stat(dir); err != nil {
-		if err := install(ctx, dir); err != nil {
-			return "", fmt.Errorf("install Kafka: %w", err)
+		if err := install(ctx, dir, pom, tool); err != nil {
+			return "", fmt.Errorf("install %s: %w", name, err)
 		}
 	}
 	return filepath.Join(dir, "libs", "*") + string(os.PathListSeparator) + dir, nil
 }
 
 // install builds beside dir and renames, since the tests of several packages may install at once.
-func install(ctx context.Context, dir string) error {
+func install(ctx context.Context, dir string, pom, tool []byte) error {
 	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
 		return err
 	}
