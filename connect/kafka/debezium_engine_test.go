@@ -174,14 +174,19 @@ func TestDebeziumEngine(t *testing.T) {
 	}
 	run("marks", `CREATE TABLE @ (id serial PRIMARY KEY); INSERT INTO @ DEFAULT VALUES`)
 	engine := debeziumtest.Start(t, pg)
-	events := engine.Until("marks") // the snapshot has begun, so the changes come after it
-	for name, h := range all {
-		for _, change := range h.changes {
-			run("t_"+name, change)
+	events := engine.Until("marks") // the snapshot has begun
+	// Debezium takes a primary key from the present catalog, so it must keep up with each step.
+	for step, more := 0, true; more; step++ {
+		run("marks", `INSERT INTO @ DEFAULT VALUES`)
+		events = append(events, engine.Until("marks")...)
+		more = false
+		for name, h := range all {
+			if step < len(h.changes) {
+				run("t_"+name, h.changes[step])
+				more = true
+			}
 		}
 	}
-	run("marks", `INSERT INTO @ DEFAULT VALUES`)
-	events = append(events, engine.Until("marks")...)
 
 	b := kafkatest.Fake(t, kafkatest.Options{})
 	for name, h := range all {
