@@ -163,7 +163,7 @@ type Editor[K, T any] struct {
 // Put sets the row of a key.
 func (e *Editor[K, T]) Put(key K, row T) { e.Patch(key, row, nil) }
 
-// Patch is Put, but the fields that keep names stay as they are. If it names any, the key must have a row.
+// Patch is Put, but the fields that keep names stay as they are. If the key has no row, they are bad; see Fail.
 func (e *Editor[K, T]) Patch(key K, row T, keep []string) {
 	e.key, e.row = key, row
 	e.to.Put(operator.RefTo(&e.key), operator.RefTo(&e.row), keep)

@@ -125,7 +125,8 @@ func histories() map[string]history {
 				instant timestamptz, opens time, photo bytea);` + typed,
 			changes: []string{typed, `UPDATE @ SET price = price * 3`},
 			read:    rowsAs[typedRow],
-			query: `SELECT concat_ws('|', id, coalesce(price::text, '-'), coalesce(ratio::text, '-'), ` + micros("day") +
+			// Debezium drops the last zeros of a numeric without a scale.
+			query: `SELECT concat_ws('|', id, coalesce(price::text, '-'), coalesce(trim_scale(ratio)::text, '-'), ` + micros("day") +
 				micros("local") + micros("instant") + micros("opens") + `coalesce(encode(photo, 'hex'), '-')) FROM @`,
 		},
 		"deleted":        equal(`DELETE FROM @ WHERE id = 1`, update),

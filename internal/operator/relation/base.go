@@ -92,6 +92,9 @@ func (s *base) take(v operator.Ref) {
 	if bad != nil || r.Op == opFault {
 		bad = s.updateBad(r, bad)
 	}
+	if r.Op == opPut && old == nil && len(r.Keep) > 0 {
+		bad = s.lackKept(r, bad)
+	}
 	var row operator.Ref
 	switch r.Op {
 	case opDelete:
@@ -119,6 +122,9 @@ func (s *base) decode(r *Record, old operator.Ref) error {
 	row.SetZero()
 	if err := s.form.Decode(r.Row, unsafe.Pointer(s.read)); err != nil || len(r.Keep) == 0 {
 		return err
+	}
+	if old == nil && s.bad != nil { // see lackKept
+		return nil
 	}
 	if old == nil {
 		return s.patchAbsent(r)

@@ -2,10 +2,12 @@ package relation
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/withhold"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/state"
 )
@@ -57,6 +59,17 @@ func (s *base) updateBad(r *Record, were []badField) (are []badField) {
 		*s.bad.At(r.Key) = are
 	}
 	return are
+}
+
+// lackKept marks the fields that a patch keeps of a row that is not there, and returns all bad fields of its key.
+func (s *base) lackKept(r *Record, bad []badField) []badField {
+	const text = "table %q: a patch keeps the field %s of a row that is not there: write that column anew, " +
+		"have the source send whole rows, or leave the field out of the row type; %s of key %.100q"
+	for field := range strings.SplitSeq(string(r.Keep), ",") {
+		bad = append(bad, badField{field, fmt.Sprintf(text, s.Name, field, withhold.AtTuple, r.Key)})
+	}
+	*s.bad.At(r.Key) = bad
+	return bad
 }
 
 // emitKey emits the faults of a key, or else its row if it has one.
