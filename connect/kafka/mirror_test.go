@@ -8,10 +8,14 @@ import (
 	"maps"
 	"math/rand/v2"
 	"os"
-	"slices"
+	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/askback/askback"
 	"github.com/askback/askback/connect/kafka"
@@ -29,9 +33,9 @@ func rowSink(b *kafkatest.Broker, topic string) *kafka.Producer[textRow] {
 	return kafka.Sink(configOf(b), format.Func(nil, func(dst []byte, r textRow) ([]byte, error) { return append(dst, r.Value...), nil }), topic).Key(kafka.KeyOf)
 }
 
-func mirroring(b *kafkatest.Broker, from string, to *kafka.Producer[textRow]) *stream.Topology {
+func mirroring(b *kafkatest.Broker, from string, to *kafka.Producer[textRow], options ...kafka.TableOption) *stream.Topology {
 	top := stream.New("mirroring")
-	table.To(kafka.Table(top, "rows", configOf(b), format.Text(), from), "out", kafka.Mirror(to))
+	table.To(kafka.Table(top, "rows", configOf(b), format.Text(), from, options...), "out", kafka.Mirror(to))
 	return top
 }
 
@@ -88,41 +92,121 @@ func TestTableAndMirrorUnderKills(t *testing.T) {
 	}
 }
 
-func TestMirrorLacksEarlierRows(t *testing.T) {
+func TestMirrorFillsAnotherTopic(t *testing.T) {
 	t.Parallel()
-	sideBySide(t, map[string]string{"another topic": "", "recreated": "recreated", "dropped state": "dropped"}, func(t *testing.T, how string) {
+	sideBySide(t, map[string]bool{"another topic": false, "recreated": true}, func(t *testing.T, recreated bool) {
 		b := kafkatest.Fake(t, kafkatest.Options{})
 		from, to, other := b.Topic(1, compact), b.Topic(1), b.Topic(1)
 		putRows(b, from, 0, "a=1")
 		r := newReading[string](t).launch(mirroring(b, from, rowSink(b, to)))
 		mirrors(r, b, to, map[string]string{"a": "1"})
-		switch r.stop(); how {
-		case "recreated":
+		r.stop()
+		if recreated {
 			b.Delete(to)
 			b.Create(to, 1)
 			other = to
-		case "dropped":
-			r.more = []askback.Option{askback.WithDropState("out"), askback.WithWriteAgain("out")}
 		}
 		putRows(b, from, 0, "b=1")
-		r.launch(mirroring(b, from, rowSink(b, other))).fails("topic "+other+" does not have the rows", "--drop-state out-rows")
-		r.more = []askback.Option{askback.WithDropState("out-rows")}
-		// The round that has failed may have had b, or been the empty one that follows a deploy.
-		has := func(want ...string) func() bool {
-			return func() bool {
-				var got []string
-				for _, record := range b.Committed(other) {
-					got = append(got, fmt.Sprintf("%s=%s", record.Key, record.Value))
-				}
-				slices.Sort(got)
-				return slices.Equal(got, want) || slices.Equal(got, append(want, "b=1"))
-			}
-		}
-		r.launch(mirroring(b, from, rowSink(b, other))).until("all rows are written", has("a=1", "b=1"))
+		mirrors(r.launch(mirroring(b, from, rowSink(b, other))), b, other, map[string]string{"a": "1", "b": "1"})
 		putRows(b, from, 0, "a")
-		r.until("it goes on", has("a=", "a=1", "b=1"))
+		mirrors(r, b, other, map[string]string{"b": "1"})
 		r.stop()
 	})
+}
+
+// The topic has rounds that the job does not remember. It gets only the difference, and keeps the keys of others.
+func TestMirrorReconciles(t *testing.T) {
+	t.Parallel()
+	cases := map[string]string{
+		"older savepoint": "savepoint", "older log": "log", "dropped rows": "rows", "afresh": "afresh",
+		"lost position": "position", "shared topic": "shared",
+	}
+	sideBySide(t, cases, func(t *testing.T, how string) {
+		b := kafkatest.Fake(t, kafkatest.Options{})
+		from, to, positions := b.Topic(1, compact), b.Topic(2), b.Topic(1, compact)
+		var job askback.Job
+		r := newReading[string](t)
+		r.more = []askback.Option{askback.WithJob(&job)}
+		sink := rowSink(b, to).Positions(positions)
+		putRows(b, from, 0, "same=1", "back=1", "returns=1")
+		r.launch(mirroring(b, from, sink))
+		mirrors(r, b, to, map[string]string{"same": "1", "back": "1", "returns": "1"})
+		savepoint, older := filepath.Join(t.TempDir(), "savepoint"), t.TempDir()
+		must.Do(t, job.Savepoint(t.Context(), savepoint))
+		r.stop()
+		must.Do(t, os.CopyFS(older, os.DirFS(r.dir)))
+
+		r.more = nil
+		putRows(b, from, 0, "back=2", "returns", "goes=1")
+		r.launch(mirroring(b, from, sink))
+		mirrors(r, b, to, map[string]string{"same": "1", "back": "2", "goes": "1"})
+		r.stop()
+
+		putRows(b, from, 0, "back=1", "returns=1", "goes")
+		want := map[string]string{"same": "1", "back": "1", "returns": "1"}
+		for i := range 10 { // more writes than the topic is ahead, so an older log shows at once
+			want[fmt.Sprint("new", i)] = "1"
+			putRows(b, from, 0, fmt.Sprint("new", i, "=1"))
+		}
+		switch how {
+		case "savepoint":
+			r.dir, r.more = t.TempDir(), []askback.Option{askback.WithSavepoint(savepoint)}
+		case "log":
+			r.dir = older
+		case "rows":
+			r.more = []askback.Option{askback.WithDropState("out-rows")}
+		case "afresh":
+			r.dir, sink = t.TempDir(), sink.TakeOver()
+		case "position": // nothing tells whose the keys are
+			b.Delete(positions)
+			want["goes"] = "1"
+		case "shared":
+			putRows(b, to, 0, "foreign=1")
+			r.more = []askback.Option{askback.WithDropState("out-rows")}
+			want["goes"], want["foreign"] = "1", "1"
+		}
+		mirrors(r.launch(mirroring(b, from, sink)), b, to, want)
+		putRows(b, from, 0, "same")
+		delete(want, "same")
+		mirrors(r, b, to, want)
+		r.stop()
+	})
+}
+
+// A mirror that may only write to its topic writes all rows.
+func TestMirrorCannotRead(t *testing.T) {
+	t.Parallel()
+	b := kafkatest.Fake(t, kafkatest.Options{})
+	from, to := b.Topic(1, compact), b.Topic(1)
+	putRows(b, from, 0, "a=1")
+	var refused atomic.Bool
+	b.Fake.ControlKey(kmsg.ListOffsets.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		if req.(*kmsg.ListOffsetsRequest).Topics[0].Topic != to || refused.Swap(true) {
+			return nil, nil, false
+		}
+		resp := req.ResponseKind().(*kmsg.ListOffsetsResponse)
+		partitions := []kmsg.ListOffsetsResponseTopicPartition{{ErrorCode: kerr.TopicAuthorizationFailed.Code}}
+		resp.Topics = []kmsg.ListOffsetsResponseTopic{{Topic: to, Partitions: partitions}}
+		return resp, nil, true
+	})
+	r := newReading[string](t).launch(mirroring(b, from, rowSink(b, to)))
+	r.until("the mirror has tried to read", refused.Load)
+	mirrors(r, b, to, map[string]string{"a": "1"})
+	r.stop()
+}
+
+// At the end of its input the step before a mirror sends the whole table once more.
+func TestMirrorOfBoundedTable(t *testing.T) {
+	t.Parallel()
+	b := kafkatest.Fake(t, kafkatest.Options{})
+	from, to := b.Topic(1, compact), b.Topic(1)
+	putRows(b, from, 0, "a=1", "b=1")
+	r := newReading[string](t).launch(mirroring(b, from, rowSink(b, to)))
+	mirrors(r, b, to, map[string]string{"a": "1", "b": "1"})
+	r.stop()
+	putRows(b, from, 0, "a")
+	r.launch(mirroring(b, from, rowSink(b, to), kafka.Bounded)).ends()
+	mirrors(r, b, to, map[string]string{"b": "1"})
 }
 
 // A deploy changes the keys: the old ones are deleted.
@@ -144,70 +228,6 @@ func TestMirrorRefusesSinks(t *testing.T) {
 	for want, sink := range map[string]*kafka.Producer[textRow]{"declare Key": rowSink(b, "to").Key(nil), "AtLeastOnce": rowSink(b, "to").AtLeastOnce()} {
 		newReading[string](t).launch(mirroring(b, "from", sink)).fails(want)
 	}
-}
-
-// The errors of a mirror advise flags that repair it.
-func TestMirrorRemedies(t *testing.T) {
-	t.Parallel()
-	cases := map[string]string{"lost position": "lost", "lost in the first run": "early", "other replay": "replay"}
-	sideBySide(t, cases, func(t *testing.T, how string) {
-		b := kafkatest.Fake(t, kafkatest.Options{})
-		from, to, positions := b.Topic(1, compact), b.Topic(1), b.Topic(1, compact)
-		r := newReading[string](t)
-		launch := func() *reading[string] { return r.launch(mirroring(b, from, rowSink(b, to).Positions(positions))) }
-		await := func(want map[string]string) {
-			r.until(fmt.Sprint("the topic has ", want), func() bool {
-				got := map[string]string{}
-				for _, record := range b.Committed(to) {
-					got[string(record.Key)] = string(record.Value)
-				}
-				return maps.Equal(got, want)
-			})
-		}
-		controllers := make(chan *faults.Controller, 1)
-		r.more = []askback.Option{faults.Control(func(c *faults.Controller) { controllers <- c })}
-		putRows(b, from, 0, "a=1", "b=1")
-		launch()
-		await(map[string]string{"a": "1", "b": "1"})
-		r.more = nil
-
-		cause := "which it had committed"
-		flags := []askback.Option{askback.WithRestore(), askback.WithDropState("out-rows")}
-		switch how {
-		case "lost":
-			r.stop()
-			b.Delete(positions)
-			launch()
-		case "early":
-			b.Delete(positions)
-			c := <-controllers
-			for _, task := range c.Plan().Tasks {
-				c.Kill(task.Alias)
-			}
-			flags = flags[:1]
-		case "replay":
-			r.stop()
-			older := t.TempDir()
-			must.Do(t, os.CopyFS(older, os.DirFS(r.dir)))
-			putRows(b, from, 0, "a=2")
-			launch()
-			await(map[string]string{"a": "2", "b": "1"})
-			r.stop()
-			putRows(b, from, 0, "a=1", "b=2")
-			r.dir = older
-			cause = "other ones in their place"
-			launch()
-		}
-		r.fails(cause, "--restore --drop-state out-rows")
-		if strings.Contains(r.err.Error(), "AtLeastOnce") {
-			t.Errorf("the error advises an option that a mirror rejects: %v", r.err)
-		}
-		putRows(b, from, 0, "b=3")
-		r.more = flags
-		launch()
-		await(map[string]string{"a": "1", "b": "3"})
-		r.stop()
-	})
 }
 
 // A mirror encodes its keys outside of the sink's task.

@@ -117,12 +117,17 @@ func (r *tableReader) catchesUp() bool { return r.starting || !r.load.Loaded }
 
 // Wait implements connect.Waiter.
 func (r *tableReader) Wait(ctx context.Context) error {
+	r.c.awaitNews(ctx)
+	return ctx.Err()
+}
+
+// awaitNews waits until a feed may have something new, for a short time at most.
+func (c *consumer) awaitNews(ctx context.Context) {
 	select {
-	case <-r.c.news:
+	case <-c.news:
 	case <-time.After(endEvery / 4):
 	case <-ctx.Done():
 	}
-	return ctx.Err()
 }
 
 // Close implements io.Closer.

@@ -1,0 +1,290 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/connector/sink"
+	"github.com/askback/askback/internal/stored/rules"
+	"github.com/askback/askback/table"
+)
+
+// A written is a Write that waits for its transaction.
+type written struct {
+	op           table.Op
+	rows, serial int64
+	record       outgoing
+}
+
+// A copyKeeper commits the writes of a mirror, as a sink.Conn and a sink.Healer.
+//
+// If the writes may not fit the topic, it is in doubt: it asks for the whole table by a number in its ledger, which
+// the step before it watches. At the next Begin it reads the topic, and writes how that differs from the table.
+type copyKeeper struct {
+	txn    *txnWriter
+	writer *sink.Writer
+	task   bolt.Task
+
+	added, queued, batch []written
+
+	mu       sync.Mutex
+	topic    string // the name and the id of the sink's
+	position string
+	ledger   ledger
+	storedAt time.Time
+	held     holdings // what the open round has not met yet; nil unless it is compared with the topic
+	follows  bool     // that round is not the mirror's first
+	records  []outgoing
+
+	why     string // of a doubt that users have not been told
+	doubted time.Time
+	alerts  bool
+}
+
+var _ sink.Healer = (*copyKeeper)(nil)
+
+const (
+	// askEvery is how often a doubt is stored. A watch sees only what is stored after its start.
+	askEvery = time.Second
+	// unanswered is how long a mirror is in doubt before that is an alert.
+	unanswered = time.Minute
+)
+
+// Claim implements sink.Conn.
+func (k *copyKeeper) Claim(ctx context.Context) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, k.txn.sinkOptions().Timeout)
+	defer cancel()
+	stored, err := k.txn.Claim(ctx)
+	if err != nil {
+		return "", err
+	}
+	t, _, err := k.txn.layout(ctx, k.txn.topic)
+	if err != nil {
+		return "", k.txn.explainWrite("find topic "+k.txn.topic, err)
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.topic = k.txn.topic + "/" + topicID(t.TopicID).String()
+	k.position, k.ledger = parseLedger(stored)
+	switch {
+	case k.ledger.Asks != 0, k.ledger.Sweeps:
+		k.doubt("an earlier comparison has not ended")
+	case k.ledger.Holder != "" && !k.holds():
+		k.doubt("it is another topic, or was recreated")
+	}
+	return k.position, nil
+}
+
+// holds reports whether the sink's topic is the one that has the rows. Brokers may gain ids.
+func (k *copyKeeper) holds() bool {
+	return k.ledger.Holder == k.topic || k.ledger.Holder == k.txn.topic+"/"+topicID{}.String()
+}
+
+// Queue implements sink.Conn.
+func (k *copyKeeper) Queue() {
+	k.queued = append(k.queued, k.added...)
+	clear(k.added)
+	k.added = k.added[:0]
+}
+
+// Take implements sink.Conn.
+func (k *copyKeeper) Take(n int) {
+	k.batch, k.queued = k.queued[:n], append(k.batch[:0], k.queued[n:]...)
+	clear(k.batch[n : n+len(k.queued)])
+}
+
+// Commit implements sink.Conn.
+func (k *copyKeeper) Commit(ctx context.Context, position string) error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	defer clear(k.batch)
+	committed := k.ledger
+	for i := range k.batch {
+		w := &k.batch[i]
+		if w.op != table.Begin {
+			k.apply(w)
+		} else if err := k.begin(ctx, w, committed); err != nil {
+			return err
+		}
+		k.ledger.Serial = w.serial
+	}
+	return k.store(ctx, position)
+}
+
+// begin begins a round that is the whole table. Committed is the ledger before the running Commit.
+func (k *copyKeeper) begin(ctx context.Context, w *written, committed ledger) error {
+	l := &k.ledger
+	if l.Asks == 0 && k.holds() && k.held == nil && l.Serial != 0 && w.serial == l.Serial+1 {
+		l.Repeats = true
+		return nil
+	}
+	k.dropRecords() // the topic does not have them yet, and the table supersedes them
+	*l = committed
+	held, err := readHoldings(ctx, k.txn.config, k.txn.topic)
+	if bolt.IsPermanent(err) || errors.Is(err, kerr.TopicAuthorizationFailed) {
+		k.warnUnread(err)
+	} else if err != nil {
+		return err
+	}
+	// Others may write to the topic too. Its keys are the mirror's only if it has as many as the mirror has left there.
+	k.follows = l.Holder != "" || l.Asks != 0
+	owns := k.holds() && int64(len(held)) == l.Count
+	*l = ledger{Holder: k.topic}
+	if len(held) == 0 {
+		held = nil
+	}
+	if owns && held != nil {
+		l.Count, l.Sweeps = int64(len(held)), true
+	}
+	k.held = held
+	return nil
+}
+
+func (k *copyKeeper) warnUnread(err error) {
+	if k.holds() && k.ledger.Count > 0 {
+		k.writer.Notice(fmt.Sprintf("kafka: the mirror cannot read topic %s, so it writes all rows, "+
+			"and keys that the table no longer has stay there: %v", k.txn.topic, err))
+	}
+}
+
+// apply takes a write that is no Begin.
+func (k *copyKeeper) apply(w *written) {
+	l := &k.ledger
+	switch {
+	case l.Asks != 0:
+	case !k.holds() || l.Serial != 0 && w.serial != l.Serial+1:
+		k.doubt("it was not left so by the rounds before")
+	case w.op == table.Commit:
+		k.endRound(w.rows)
+	case l.Repeats:
+	case k.held != nil:
+		was, same := k.held.take(&w.record)
+		if !was || !l.Sweeps {
+			l.Count++
+		}
+		if !same {
+			k.records = append(k.records, w.record)
+		}
+	default:
+		k.records = append(k.records, w.record)
+		switch w.op {
+		case table.Insert:
+			l.Count++
+		case table.Delete:
+			l.Count--
+		}
+	}
+}
+
+// endRound ends a round after which the table has so many rows.
+func (k *copyKeeper) endRound(rows int64) {
+	l := &k.ledger
+	if l.Sweeps {
+		for key := range k.held {
+			k.records = append(k.records, outgoing{topic: k.txn.topic, key: []byte(key), millis: -1})
+		}
+		l.Count -= int64(len(k.held))
+	} else if len(k.held) > 0 && k.follows {
+		k.writer.Notice(fmt.Sprintf("kafka: topic %s has %d keys that the table does not have. They stay, "+
+			"since others may have written them: to be rid of them, write to a new topic", k.txn.topic, len(k.held)))
+	}
+	k.held, l.Sweeps, l.Repeats = nil, false, false
+	if l.Count != rows {
+		k.doubt(fmt.Sprintf("it was given %d rows, and should have %d", l.Count, rows))
+	}
+}
+
+// store commits the records and the ledger with a position.
+func (k *copyKeeper) store(ctx context.Context, position string) error {
+	defer k.dropRecords()
+	k.ledger.Step = k.writer.Step()
+	if err := k.txn.Commit(ctx, k.records, k.ledger.after(position)); err != nil {
+		return err
+	}
+	k.position, k.storedAt = position, time.Now()
+	k.showDoubt()
+	return nil
+}
+
+func (k *copyKeeper) dropRecords() {
+	clear(k.records)
+	k.records = k.records[:0]
+}
+
+// Doubt implements sink.Healer.
+func (k *copyKeeper) Doubt(why string) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.doubt(why)
+}
+
+func (k *copyKeeper) doubt(why string) {
+	if k.task.Alias.Index != 0 { // it gets no writes
+		return
+	}
+	k.ledger.Asks, k.ledger.Sweeps, k.ledger.Repeats = rand.Uint64()|1, false, false
+	k.held, k.why, k.doubted = nil, why, time.Now()
+}
+
+// showDoubt tells of a new doubt, and makes an alert of one that the job does not answer.
+func (k *copyKeeper) showDoubt() {
+	if k.why != "" {
+		k.writer.Notice(fmt.Sprintf("kafka: topic %s may differ from the job's rows: %s. "+
+			"The mirror compares all rows, and corrects it", k.txn.topic, k.why))
+		k.why = ""
+	}
+	when := ""
+	switch {
+	case k.ledger.Asks == 0:
+	case !rules.Rules(k.task.Rules).MirrorsHeal():
+		when = "drain the job and start it again, since an earlier release began its log"
+	case time.Since(k.doubted) > unanswered:
+		when = "it does so once it has computed them. If a type wraps the mirror, start with --drop-state " +
+			k.writer.Step() + "-rows"
+	}
+	if when != "" {
+		const waits = "kafka: topic %s stays as it is until the job sends all its rows: %s"
+		k.writer.BadRows(1, fmt.Errorf(waits, k.txn.topic, when))
+	} else if k.alerts {
+		k.writer.BadRows(0, nil)
+	}
+	k.alerts = when != ""
+}
+
+// Due implements sink.Healer.
+func (k *copyKeeper) Due() time.Time {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.ledger.Asks == 0 {
+		return time.Now().Add(time.Hour)
+	}
+	return k.storedAt.Add(askEvery)
+}
+
+// Tend implements sink.Healer. It stores a doubt.
+func (k *copyKeeper) Tend(ctx context.Context) error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.store(ctx, k.position)
+}
+
+// Settle implements sink.Healer.
+func (k *copyKeeper) Settle(context.Context) error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.ledger.Asks == 0 {
+		return nil
+	}
+	return bolt.Permanent(fmt.Errorf("kafka: topic %s may differ from the job's rows, and the input has ended: "+
+		"run the job afresh, with the sink declared TakeOver", k.txn.topic))
+}
+
+// Close implements io.Closer.
+func (k *copyKeeper) Close() error { return k.txn.Close() }
