@@ -168,6 +168,13 @@ func OnLost(f func(GivenUp)) Option {
 	}
 }
 
+// WithVersion spares a restart the recomputation of derived tables (package table). It declares that the functions
+// of the tables give the same results while the version, the executable and its arguments stay the same. So the
+// version must cover all else that they depend on, such as a file or the environment; if there is nothing, take "1".
+//
+// A job with table.Enrich recomputes at each start all the same. A cluster does so only at an upgrade or a rescale.
+func WithVersion(version string) Option { return func(c *config) { c.run.Version = version } }
+
 // WithStopTimeout sets how long Run waits, after the run was stopped, for operators to return from their calls. Operators
 // that have not returned by then are named by a *StuckError. Default 10 s.
 func WithStopTimeout(d time.Duration) Option { return func(c *config) { c.run.StopTimeout = d } }

@@ -95,7 +95,7 @@ groups:
           severity: warning
         annotations:
           summary: "Topology {{ $labels.topology }} has a problem: {{ $labels.kind }}"
-          description: "{{ $value }} tasks or workers have been kept from their work for a minute, are near a limit (memory, room), or refuse all deliveries (refused). The web UI names them, with the cause."
+          description: "{{ $value }} tasks or workers have been kept from their work for a minute, are near a limit (memory, room), refuse all deliveries (refused), or wait at a bad row (bad_rows). The web UI names them, with the cause."
 
       - alert: AskbackTaskLogFull
         expr: askback_topology_log_bytes > askback_topology_log_limit_bytes - clamp_min(askback_topology_log_limit_bytes / 10, 257 * 1024)

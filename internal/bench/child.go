@@ -90,7 +90,8 @@ type job struct {
 	Cost          time.Duration // of each value in the keyed step of life
 	Budget        int64         // of state on disk; 0: it is in memory
 	Standby       bool
-	Batch         int // of the mirror; 0: the default
+	Batch         int  // of the mirror; 0: the default
+	Wide          bool // the orders of the mirror have five columns
 	Load          *costLoad
 	Profile       string // the file for a CPU profile of the whole run; "": none
 
@@ -190,7 +191,7 @@ func (l *localRun) run(ctx context.Context, t topology.Topology) (err error) {
 		_, err = askback.Run(ctx, t, askback.WithDir(l.Output+"-store"))
 	case stateJob, mirrorJob:
 		_, err = askback.Run(ctx, t, askback.WithDir(filepath.Join(os.TempDir(), "run")), faults.Control(l.control.Store),
-			askback.OnEvent(func(e askback.Event) { fmt.Fprintln(os.Stderr, e) }))
+			askback.WithVersion("1"), askback.OnEvent(func(e askback.Event) { fmt.Fprintln(os.Stderr, e) }))
 	default:
 		_, err = askback.Run(ctx, t)
 	}

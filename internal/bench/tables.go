@@ -34,7 +34,7 @@ type tablesOptions struct {
 }
 
 // tableGroups is what --only chooses from.
-var tableGroups = []string{"kills", "rate", "latency", "cost", "memory"}
+var tableGroups = []string{"kills", "rate", "latency", "cost", "memory", "restart"}
 
 // Tables are the results of askback bench tables. The fields are as for Connectors.
 type Tables struct {
@@ -65,6 +65,7 @@ PostgreSQL's own query. It prints the median of all rounds, and their range.
   latency   from a commit in the source to the commit in the target that has it
   cost      processor time of one change, at 10 times the rows and in groups 10 times as large; without a database
   memory    peak resident memory for one large transaction, with state on disk
+  restart   peak resident memory of the first load of 10 times the rows, and the processor time of a restart
 
 It starts a PostgreSQL on loopback, which must be installed. Flink needs Java 17 and Maven. The defaults take 5 to
 10 minutes. Nothing else should run meanwhile. Ctrl-C ends it, and the table shows the figures so far.
@@ -79,7 +80,7 @@ The exit status is 1 if a measurement failed or a result was wrong.`,
 	fl.StringSliceVar(&o.Only, "only", nil, "the groups to measure: "+strings.Join(tableGroups, ", ")+" (default: all)")
 	fl.StringSliceVar(&o.Peers, "peers", []string{"flink"}, `the peer of group rate, or "none"`)
 	fl.IntVar(&o.Repeat, "repeat", 1, "how many rounds to make")
-	fl.IntVar(&o.Rows, "rows", 100_000, "rows at the start, in all groups but memory; cost also takes 10 times as many")
+	fl.IntVar(&o.Rows, "rows", 100_000, "rows at the start, in all groups but memory; cost and restart take 10 times as many")
 	fl.IntVar(&o.Changes, "changes", 300_000, "changes that are timed in the groups rate and cost")
 	fl.IntVar(&o.Kills, "kills", 30, "kills of group kills; every fifth is of the process")
 	fl.IntVar(&o.Rate, "rate", 1000, "transactions a second of group latency")
@@ -124,6 +125,7 @@ func (s *tablesSuite) measure(r *runner) error {
 			add("cost-"+q+"-group", func(t tablesTrial) { t.cost(q, o.Rows, costGroups/10) })
 		}
 		add("memory", tablesTrial.memory)
+		add("restart", tablesTrial.restart)
 		return all
 	})
 }
@@ -149,7 +151,13 @@ func (r *Tables) scores() []score {
 			target{what: q + ": in a group 10 times as large", unit: "×", must: 1.5, goal: 1.1, needs: []string{base + "-group", base}})
 	}
 	peak := fmt.Sprintf("peak memory, a transaction of %s rows", report.Count(float64(o.Transaction)))
-	return byRound(r.Figures).scores(append(targets, target{what: peak, unit: "MiB", must: 600, goal: 300, needs: []string{"memory"}}))
+	load := fmt.Sprintf("the first load of %s rows", report.Count(float64(10*o.Rows)))
+	targets = append(targets,
+		target{what: peak, unit: "MiB", must: 600, goal: 300, needs: []string{"memory"}},
+		target{what: "peak memory, " + load, unit: "MiB", must: 950, goal: 380, needs: []string{"restart-memory"}},
+		target{what: "CPU of " + load, unit: "ms", needs: []string{"restart-load"}},
+		target{what: "CPU of a restart ÷ that", unit: "×", must: 0.15, goal: 0.03, needs: []string{"restart", "restart-load"}})
+	return byRound(r.Figures).scores(targets)
 }
 
 func (r Tables) encode(w io.Writer) error {

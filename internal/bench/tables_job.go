@@ -36,7 +36,12 @@ func totals(orders table.Table[order], shops table.Table[shop]) table.Table[tota
 func (j job) mirror() topology.Topology {
 	t := stream.New(mirrorJob)
 	db := postgres.Follow(t, "shop", postgres.FollowConfig{DSN: func() (string, error) { return j.Server, nil }})
-	sums := totals(postgres.Table[order](db, "orders").Parallel(j.Parallel), postgres.Table[shop](db, "shops"))
+	var sums table.Table[total]
+	if j.Wide {
+		sums = wideTotals(postgres.Table[wideOrder](db, "orders").Parallel(j.Parallel), postgres.Table[shop](db, "shops"))
+	} else {
+		sums = totals(postgres.Table[order](db, "orders").Parallel(j.Parallel), postgres.Table[shop](db, "shops"))
+	}
 	table.To(sums, "out", postgres.Mirror[total](postgres.Config{
 		Open: func() (*sql.DB, error) { return sql.Open("pgx", j.Server) }, Table: "totals", Key: []string{"region"}, Batch: j.Batch,
 	}))

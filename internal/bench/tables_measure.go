@@ -239,14 +239,7 @@ func (t tablesTrial) latency() {
 func (t tablesTrial) cost(query string, rows, groups int) {
 	c := t.startJob(job{Kind: costJob, Parallel: t.Parallel, Load: &costLoad{query, rows, groups, t.Changes}})
 	c.request(feedRequest, rows)
-	// The load is over when its snapshots are stored too.
-	before := t.usage(c.request(usageRequest))
-	t.poll("the job to be idle", 0, patience, func() bool {
-		t.sleep(time.Second)
-		was := before
-		before = t.usage(c.request(usageRequest))
-		return before.CPU-was.CPU < 50*time.Millisecond
-	})
+	before := t.idle(c)
 	t.profiled(c, func() {
 		after := t.usage(c.request(feedRequest, rows+t.Changes))
 		t.put(t.name, 1000*ms(after.CPU-before.CPU)/float64(t.Changes), "µs")

@@ -30,6 +30,7 @@ type Config struct {
 	Keep       bool
 	TaskLog    string // file
 	Prefix     string
+	Version    string
 	Strategy   strategy.Strategy
 	Durability string
 	Transport  string

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -39,7 +38,7 @@ import (
 
 // Run implements askback.Run.
 func Run(ctx context.Context, t topology.Topology, c *Config) (*Report, error) {
-	r := &run{opt: c, deploy: rand.Uint64(), linger: linger.New(), requests: make(chan *request), ending: make(chan struct{})}
+	r := &run{opt: c, linger: linger.New(), requests: make(chan *request), ending: make(chan struct{})}
 	r.news, r.snapshotted = make(chan struct{}, 1), make(chan struct{})
 	r.source = inspect.Live(asked{r})
 	r.orders.Store(new(lifecycle.Orders))
@@ -51,6 +50,7 @@ func Run(ctx context.Context, t topology.Topology, c *Config) (*Report, error) {
 	if r.plan, r.strategy, err = Plan(t, r.opt); err != nil {
 		return nil, err
 	}
+	r.deploy = deployOf(r.plan, r.opt.Version)
 	if err := errors.Join(r.checkSchedule(), r.checkLostAgain(), r.checkFile(ctx)); err != nil {
 		return nil, err
 	}
@@ -97,7 +97,7 @@ type run struct {
 	strategy *strategies.Implementation
 	opt      *Config
 	zap      *zap.Logger // for the runtime, onto opt.Log
-	deploy   uint64      // random: a run cannot know whether its functions are those of the last one
+	deploy   uint64      // see deployOf
 
 	server    *embed.Server
 	nats      *natschan.Transport

@@ -15,6 +15,11 @@
 // Between fused steps a change is a Head and a typed row. Before a derived step it becomes an Item:
 // a key and bytes. Rows are equal if their bytes are.
 //
+// # Faults
+//
+// A row that cannot be decoded or computed travels as a Fault with its weight (fault.go). Where a table
+// ends, rounds are put off while it has any (stale.go).
+//
 // # Generations
 //
 // Only base tables and outputs hold state that must last. All other state follows from it by the

@@ -1,0 +1,117 @@
+package postgres_test
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/askback/askback/connect/postgres"
+	"github.com/askback/askback/faults"
+	"github.com/askback/askback/stream"
+	"github.com/askback/askback/table"
+)
+
+type (
+	buyer struct {
+		ID   int64
+		Name string
+	}
+	// A purchase has the name that its buyer had when it was committed.
+	purchase struct {
+		ID, Buyer int64
+		Name      string
+	}
+)
+
+const purchases = `
+CREATE TABLE buyers (id bigint PRIMARY KEY, name text NOT NULL);
+CREATE TABLE purchases (id bigint PRIMARY KEY, buyer bigint NOT NULL, name text NOT NULL);
+INSERT INTO buyers VALUES (0, 'first');
+INSERT INTO purchases VALUES (0, 0, 'first');
+CREATE PUBLICATION askback FOR TABLE buyers, purchases`
+
+// A till notes the purchases that Enrich emits.
+type till struct {
+	mu    sync.Mutex
+	seen  map[int64]bool
+	wrong []string
+}
+
+func (t *till) declare(db *postgres.Database) {
+	type bought = postgres.Change[purchase]
+	isRow := func(c bought) bool { return c.Op != postgres.Truncate }
+	rows := stream.Filter(postgres.Changes[purchase](db, "purchases"), "rows", isRow)
+	buyerOf, id := func(c bought) int64 { return c.New.Buyer }, func(b buyer) int64 { return b.ID }
+	named := table.Enrich(rows, postgres.Table[buyer](db, "buyers").Parallel(2), buyerOf, id).Left("named").Parallel(2)
+	stream.ForEach(named, "out", func(_ context.Context, p table.Pair[bought, buyer]) error {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.seen[p.Left.New.ID] = true
+		if p.Right.Name != p.Left.New.Name {
+			t.wrong = append(t.wrong, fmt.Sprintf("%v has met %v", p.Left.New, p.Right))
+		}
+		return nil
+	})
+}
+
+// has waits for n purchases, all with the right buyer.
+func (t *till) has(j *job, n int) {
+	j.Helper()
+	j.until(func() string {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		if len(t.wrong) > 0 {
+			j.Fatalf("%d of %d purchases are wrong: %.500s", len(t.wrong), len(t.seen), strings.Join(t.wrong, "; "))
+		}
+		return differs(fmt.Sprint(len(t.seen)), fmt.Sprint(n))
+	})
+}
+
+// Each purchase meets its buyer as of its own commit: not before the buyer was there, and not after a later change.
+func TestStreamMeetsTableInCommitOrder(t *testing.T) {
+	seed := rand.Uint64()
+	t.Log("seed", seed)
+	chance := rand.New(rand.NewPCG(seed, 0))
+	w, out, n := newWorld(t, purchases), &till{seen: map[int64]bool{}}, 1
+	buy := func(times int) {
+		for range times {
+			id := 1 + chance.IntN(5)
+			name := fmt.Sprintf("INSERT INTO buyers VALUES (%d, 'n%d') ON CONFLICT (id) DO UPDATE SET name = excluded.name", id, n)
+			pay := fmt.Sprintf("INSERT INTO purchases SELECT %d, id, name FROM buyers WHERE id = %d", n, id)
+			switch chance.IntN(4) {
+			case 0:
+				w.exec(name + ";" + pay)
+			case 1:
+				w.exec(name, pay, fmt.Sprint("DELETE FROM buyers WHERE id = ", id))
+			default:
+				w.exec(name, pay, "UPDATE buyers SET name = 'later'")
+			}
+			n++
+		}
+	}
+	var control atomic.Pointer[faults.Controller]
+	j := w.start(out.declare, faults.Control(control.Store))
+	out.has(j, n)
+	buy(50)
+	out.has(j, n)
+	for _, task := range control.Load().Plan().Tasks {
+		buy(10)
+		control.Load().Kill(task.Alias)
+		buy(10)
+		out.has(j, n)
+	}
+	for _, end := range []func(*job){(*job).stop, func(j *job) { j.kill() }} {
+		buy(20)
+		end(j)
+		buy(100)
+		j = w.start(out.declare)
+		out.has(j, n)
+	}
+	if strings.Contains(w.said.String(), "may miss a row") {
+		t.Errorf("the job warns: %s", &w.said)
+	}
+}
