@@ -111,6 +111,15 @@ func (p Pessimism) String() string {
 	return inWords("pessimism", int(p), "optimistic", "pessimistic per frame", "pessimistic per tuple")
 }
 
+func init() {
+	meaning.StepsOf = func(operator any) []meaning.Step {
+		if typed := operator.(*Operator).typed; typed != nil {
+			return typed.Steps
+		}
+		return nil
+	}
+}
+
 // greets reports whether a restored task has a run of its own before its next input.
 func (o *Operator) greets() bool {
 	return o.typed != nil && len(o.typed.Steps) > 0 && o.typed.Steps[0].Kind == meaning.TableEnrich

@@ -11,6 +11,7 @@ import (
 
 	"github.com/askback/askback/connect/postgres"
 	"github.com/askback/askback/faults"
+	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/table"
 )
@@ -73,6 +74,7 @@ func (t *till) has(j *job, n int) {
 
 // Each purchase meets its buyer as of its own commit: not before the buyer was there, and not after a later change.
 func TestStreamMeetsTableInCommitOrder(t *testing.T) {
+	suite.System(t)
 	seed := rand.Uint64()
 	t.Log("seed", seed)
 	chance := rand.New(rand.NewPCG(seed, 0))

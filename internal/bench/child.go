@@ -91,7 +91,7 @@ type job struct {
 	Budget        int64         // of state on disk; 0: it is in memory
 	Standby       bool
 	Batch         int  // of the mirror; 0: the default
-	Wide          bool // the orders of the mirror have five columns
+	Wide          bool // the mirror has a join of orders with five columns
 	Load          *costLoad
 	Profile       string // the file for a CPU profile of the whole run; "": none
 

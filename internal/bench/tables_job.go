@@ -36,15 +36,14 @@ func totals(orders table.Table[order], shops table.Table[shop]) table.Table[tota
 func (j job) mirror() topology.Topology {
 	t := stream.New(mirrorJob)
 	db := postgres.Follow(t, "shop", postgres.FollowConfig{DSN: func() (string, error) { return j.Server, nil }})
-	var sums table.Table[total]
+	to := postgres.Config{Open: func() (*sql.DB, error) { return sql.Open("pgx", j.Server) }, Batch: j.Batch}
 	if j.Wide {
-		sums = wideTotals(postgres.Table[wideOrder](db, "orders").Parallel(j.Parallel), postgres.Table[shop](db, "shops"))
-	} else {
-		sums = totals(postgres.Table[order](db, "orders").Parallel(j.Parallel), postgres.Table[shop](db, "shops"))
+		mirrorSales(db, to, j.Parallel)
+		return t
 	}
-	table.To(sums, "out", postgres.Mirror[total](postgres.Config{
-		Open: func() (*sql.DB, error) { return sql.Open("pgx", j.Server) }, Table: "totals", Key: []string{"region"}, Batch: j.Batch,
-	}))
+	sums := totals(postgres.Table[order](db, "orders").Parallel(j.Parallel), postgres.Table[shop](db, "shops"))
+	to.Table, to.Key = "totals", []string{"region"}
+	table.To(sums, "out", postgres.Mirror[total](to))
 	if j.Budget > 0 {
 		t.OnDisk(disk.New(j.Budget))
 	}

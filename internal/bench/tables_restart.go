@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/askback/askback/connect/postgres"
 	"github.com/askback/askback/table"
 )
 
@@ -14,20 +15,39 @@ type wideOrder struct {
 	Placed          time.Time
 }
 
-// widen gives the orders two more columns, and makes a shop for each ten of them.
+// widen gives the orders two more columns, and makes a shop for each ten of them, and the target.
 const widen = `
+CREATE TABLE sales (id bigint PRIMARY KEY, region bigint, cents bigint, status text, placed timestamptz);
 ALTER TABLE orders ADD status text NOT NULL DEFAULT 'delivered', ADD placed timestamptz NOT NULL DEFAULT now();
 INSERT INTO shops SELECT i, i %% 1000 FROM generate_series(10000, %[1]d / 10 - 1) i;
 INSERT INTO orders SELECT i, i %% (%[1]d / 10), 100 + i %% 901, 'delivered', now() - i * interval '1 second'
 	FROM generate_series(1, %[1]d - 1) i`
 
-// wideTotals is the query of totals. Its join keeps all columns of the orders.
-func wideTotals(orders table.Table[wideOrder], shops table.Table[shop]) table.Table[total] {
-	type pair = table.Pair[wideOrder, shop]
+// A sale is an order with its region.
+type sale struct {
+	ID, Region, Cents int64
+	Status            string
+	Placed            time.Time
+}
+
+// mirrorSales declares the job of the group restart. Its result is as large as its input.
+func mirrorSales(db *postgres.Database, to postgres.Config, parallel int) {
+	orders, shops := postgres.Table[wideOrder](db, "orders").Parallel(parallel), postgres.Table[shop](db, "shops")
 	shopOf, id := func(o wideOrder) int64 { return o.Shop }, func(s shop) int64 { return s.ID }
-	region, cents := func(p pair) int64 { return p.Right.Region }, func(p pair) int64 { return p.Left.Cents }
 	pairs := table.Join(orders, shops, shopOf, id).Inner("pairs")
-	return table.Map(table.Group(pairs, "sums", region, table.Sum(cents)), "totals", totalOf)
+	sales := table.Map(pairs, "sales", func(p table.Pair[wideOrder, shop]) sale {
+		return sale{p.Left.ID, p.Right.Region, p.Left.Cents, p.Left.Status, p.Left.Placed}
+	})
+	to.Table, to.Key = "sales", []string{"id"}
+	table.To(sales, "out", postgres.Mirror[sale](to))
+}
+
+// hasSales waits until the target has the first order as it is now. It commits whole rounds.
+func (db database) hasSales() {
+	db.t.poll("the target to have the first order", 100*time.Millisecond, db.limit, func() (has bool) {
+		db.get("SELECT EXISTS (SELECT FROM sales JOIN orders USING (id, cents) WHERE id = 0)", &has)
+		return has
+	})
 }
 
 // restart measures the first load, and a start of the same program until a new change is in the target.
@@ -36,11 +56,10 @@ func (t tablesTrial) restart() {
 	db.limit += time.Duration(10*t.Rows) * time.Millisecond
 	db.do(fmt.Sprintf(widen, 10*t.Rows))
 	db.do("VACUUM ANALYZE")
-	want := db.digest("query")
 	c := t.launch(db, job{Wide: true})
 	var load usage
 	t.profiled(c, func() {
-		db.reaches(want)
+		db.hasSales()
 		load = t.idle(c)
 	})
 	t.expect(load.Peak > 0, "this system does not report the memory of a process")
@@ -49,13 +68,14 @@ func (t tablesTrial) restart() {
 
 	c.kill()
 	db.do("UPDATE orders SET cents = cents + 1 WHERE id = 0")
-	want = db.digest("query")
 	t.name += "-again"
 	c = t.launch(db, job{Wide: true})
 	t.profiled(c, func() {
-		db.reaches(want)
+		db.hasSales()
 		t.put("restart", ms(t.idle(c).CPU), "ms")
 	})
+	db.do("INSERT INTO totals SELECT region, sum(cents) FROM sales GROUP BY region")
+	t.expect(db.digest("totals") == db.digest("query"), "the target differs from PostgreSQL's own query")
 }
 
 // idle returns the usage of a job when it has nothing left to do. Then its snapshots are stored too.

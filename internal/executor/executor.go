@@ -272,6 +272,9 @@ func (e *Executor) incarnate(ctx context.Context) (caughtUp bool, err error) {
 	in.gauge.linger, in.gauge.most = e.opt.Linger, cfg.Plan.MaxLinger
 	in.gauge.depth = depth(cfg.Task.Operator, map[*topology.Operator]int64{})
 	cfg.Wake, cfg.Load = in.inbox.wake, in.gauge.load
+	if cfg.Demand != nil {
+		cfg.Demand.Join(cfg.Task, cfg.Wake)
+	}
 	cfg.Wait = func() error { return in.wait(calls) }
 	cfg.Publish = func() { e.publish(in) }
 	cfg.Stopwatch = func() time.Duration { return time.Since(in.began) }

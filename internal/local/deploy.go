@@ -30,13 +30,6 @@ func deployOf(plan *topology.Plan, version string) uint64 {
 // enriches reports whether an operator joins a stream to a table. It learns that the table has
 // caught up after a start from the first round of a new generation.
 func enriches(o *topology.Operator) bool {
-	if o.Bolt == nil || o.System {
-		return false
-	}
-	typed, is := o.Bolt().(meaning.Describer)
-	if !is {
-		return false
-	}
-	steps := typed.Meaning().Steps
+	steps := meaning.StepsOf(o)
 	return len(steps) > 0 && steps[0].Kind == meaning.TableEnrich
 }

@@ -28,6 +28,7 @@ import (
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/task"
+	"github.com/askback/askback/internal/task/demand"
 	"github.com/askback/askback/internal/task/linger"
 	"github.com/askback/askback/internal/task/unsaved"
 	"github.com/askback/askback/internal/transport/localchan"
@@ -50,7 +51,7 @@ func Run(ctx context.Context, t topology.Topology, c *Config) (*Report, error) {
 	if r.plan, r.strategy, err = Plan(t, r.opt); err != nil {
 		return nil, err
 	}
-	r.deploy = deployOf(r.plan, r.opt.Version)
+	r.deploy, r.demand = deployOf(r.plan, r.opt.Version), demand.Of(r.plan)
 	if err := errors.Join(r.checkSchedule(), r.checkLostAgain(), r.checkFile(ctx)); err != nil {
 		return nil, err
 	}
@@ -105,6 +106,7 @@ type run struct {
 	claim     *natschan.Claim   // of the topology's name, on a server that others use
 	log       *natslog.Log      // nil: the strategy keeps none
 	linger    *linger.Linger
+	demand    *demand.Demand
 	lent      *localrun.Run  // to the sources
 	source    inspect.Source // of the tasks' state
 
@@ -360,7 +362,7 @@ func (r *run) options(t *topology.Task) executor.Options {
 			OnLatency: r.opt.OnLatency,
 			Strategy:  r.strategy.New,
 			Orders:    r.orders.Load, Start: r.start, ReadOnly: r.opt.NoOutput,
-			Deploy: func() uint64 { return r.deploy },
+			Deploy: func() uint64 { return r.deploy }, Demand: r.demand,
 		},
 		Transport:  r.transport,
 		Linger:     r.linger,

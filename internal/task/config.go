@@ -12,6 +12,7 @@ import (
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/status/hotkeys"
 	"github.com/askback/askback/internal/stored/rules"
+	"github.com/askback/askback/internal/task/demand"
 	"github.com/askback/askback/internal/task/unsaved"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
@@ -42,6 +43,9 @@ type Config struct {
 
 	// Deploy returns a number that is the same for all tasks, and changes when their functions may have. Default: 0.
 	Deploy func() uint64
+
+	// Demand lets watermarks of tables rest; nil: none does. It needs all tasks in one process.
+	Demand *demand.Demand
 
 	// Rules are those of the topology's log. Default: the latest.
 	Rules rules.Rules

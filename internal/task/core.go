@@ -150,8 +150,10 @@ func (c *Core) Wake() recovery.Tick {
 	}
 	if c.paused {
 		sooner(c.consumer.retry.at)
-	} else if c.Lingers() {
+	} else if len(c.outputs.open) > 0 {
 		sooner(c.sealAfter())
+	} else if c.Lingers() {
+		sooner(max(c.now+1, c.outputs.resting.until))
 	}
 	sooner(c.source.pollAt)
 	sooner(c.source.tellAt())

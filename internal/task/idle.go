@@ -70,7 +70,7 @@ func (d *source) remind() {
 
 // tellIdle tells all targets that nothing follows what they have got, for the time being.
 func (l *loop) tellIdle() {
-	if len(l.outputs.open) > 0 || l.work.Kind != 0 && l.work.Kind != recovery.Poll || l.op.typed != nil && l.op.typed.Busy() {
+	if l.outputs.pending() || l.work.Kind != 0 && l.work.Kind != recovery.Poll || l.op.typed != nil && l.op.typed.Busy() {
 		return
 	}
 	for i, ch := range l.cfg.Task.Out {

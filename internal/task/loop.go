@@ -107,9 +107,15 @@ func (l *loop) queueSealed() {
 	l.outputs.taken()
 }
 
-// seal seals the frames that have been open for that long, and queues them. It does not while a call waits to be tried
+// seal seals all frames, also those that rest.
+func (l *loop) seal() {
+	l.outputs.rouse(true)
+	l.sealOpen(0)
+}
+
+// sealOpen seals the frames that have been open for that long, and queues them. It does not while a call waits to be tried
 // again, since that call's output was taken back.
-func (l *loop) seal(age recovery.Tick) {
+func (l *loop) sealOpen(age recovery.Tick) {
 	if !l.paused {
 		l.outputs.seal(age)
 		l.queueSealed()

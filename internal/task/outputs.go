@@ -28,7 +28,8 @@ type outputs struct {
 	open     []*outputChannel // those with a frame that is not empty
 	oldest   recovery.Tick    // none of them was opened before
 	sealed   []sealedFrame    // and not taken by the core, in order
-	early    int              // frames sealed before they were full, since the core has looked
+	resting  resting
+	early    int // frames sealed before they were full, since the core has looked
 
 	undo  bool   // the outputs of a call may have to be taken back
 	call  uint64 // the number of the running call
@@ -78,6 +79,7 @@ type outputChannel struct {
 	opened   bool   // it is in outputs.open
 	call     uint64 // in which mark was set last
 	mark     transport.Place
+	rest
 
 	marks, marksBefore, marksSealed uint64 // items that are no tuples: now, before the running call, in sealed frames
 
@@ -99,7 +101,7 @@ func newOutputs(cfg *Config, inc msgid.Incarnation, at []recovery.Position) *out
 	t := cfg.Task
 	o := &outputs{
 		operator: t.Operator.Name, call: 1, most: cfg.MaxPayload - channel.HeaderSize, channels: make([]outputChannel, len(t.Out)),
-		undo: survivesErrors(t.Operator),
+		undo: survivesErrors(t.Operator), resting: resting{demand: cfg.Demand, out: t.Out},
 	}
 	for i, ch := range t.Out {
 		o.channels[i] = outputChannel{
@@ -273,13 +275,21 @@ func (o *outputs) put(ch *outputChannel, item []byte) {
 	ch.builder.Append(item)
 	ch.appends = o.call
 	if !ch.opened {
-		ch.opened = true
-		if len(o.open) == 0 {
-			o.oldest = ch.openedAt
-		}
-		o.open = append(o.open, ch)
+		o.list(ch)
 	}
 }
+
+// list adds a channel to those with an open frame.
+func (o *outputs) list(ch *outputChannel) {
+	ch.opened = true
+	if len(o.open) == 0 {
+		o.oldest = ch.openedAt
+	}
+	o.open = append(o.open, ch)
+}
+
+// pending reports whether any frame is yet to be sealed.
+func (o *outputs) pending() bool { return len(o.open)+len(o.resting.list) > 0 }
 
 // anchor makes room for an item in the open frame of a channel, and writes its root, unless the items before it have the
 // same.
@@ -412,5 +422,6 @@ func (o *outputs) seal(age recovery.Tick) {
 // end appends the end mark to every channel and seals it.
 func (o *outputs) end() {
 	o.putMark(tuple.AppendEnd(nil))
+	o.rouse(true)
 	o.seal(0)
 }

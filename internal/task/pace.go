@@ -30,8 +30,11 @@ func (l *loop) sealAfter() recovery.Tick {
 
 // sealDue seals the open frames, if the oldest has waited as the load wants, and at least so long.
 func (l *loop) sealDue(least recovery.Tick) {
+	if len(l.outputs.resting.list) > 0 {
+		l.outputs.rouse(l.phase.orders().Quiesce != 0)
+	}
 	if l.now >= l.sealFrom() {
-		l.seal(max(least, l.load.Linger))
+		l.sealOpen(max(least, l.load.Linger))
 	}
 	l.drain()
 }

@@ -62,8 +62,8 @@ func (r remote) Attend() error {
 			return r.err
 		}
 	}
-	if s := r.machine.Status(); r.suspend != nil && r.err == nil && s.Patient && (len(r.outputs.open) > 0 || s.Retained > 0) {
-		r.seal(0)
+	if s := r.machine.Status(); r.suspend != nil && r.err == nil && s.Patient && (r.outputs.pending() || s.Retained > 0) {
+		r.seal()
 		r.suspend()
 	}
 	return r.err

@@ -90,7 +90,7 @@ func (d *snapshots) freeze(full bool) {
 	if d.sink.commitPutOff(); d.err != nil {
 		return
 	}
-	d.seal(0)
+	d.seal()
 	own, at, err := d.encode()
 	if err != nil {
 		d.fail(fmt.Errorf("snapshot %v: %w", d.cfg.Task.Alias, err))

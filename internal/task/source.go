@@ -173,7 +173,7 @@ func (d *source) boundPoll() *time.Timer {
 func (d *source) spare() {
 	if d.spared++; d.spared >= d.sealAt {
 		d.sealAt = d.spared + d.spared/16
-		d.seal(0)
+		d.seal()
 	}
 }
 

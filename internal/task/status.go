@@ -118,7 +118,7 @@ func (c *Core) KeepsState() status.StateKind {
 func (c *Core) Promoted() bool { return c.snapshots.promoted }
 
 // Lingers reports whether tuples that the task has emitted wait in open frames.
-func (c *Core) Lingers() bool { return len(c.outputs.open) > 0 }
+func (c *Core) Lingers() bool { return c.outputs.pending() }
 
 // Brisk reports whether the tuples of a resting spout come so densely that it is worth a poll within
 // the millisecond. Rouse has the next Work make that.

@@ -339,6 +339,6 @@ func (s *stream) EmitWatermark(at time.Time) error {
 	if s.to.tracker != nil {
 		return s.to.refuse(errFollowed)
 	}
-	s.to.putMark(tuple.AppendWatermark(nil, at.UnixNano()))
+	s.to.putWatermark(tuple.AppendWatermark(nil, at.UnixNano()), at.UnixNano())
 	return nil
 }

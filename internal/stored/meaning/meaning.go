@@ -10,6 +10,9 @@ import "time"
 // A Describer is a bolt or a source of package stream.
 type Describer interface{ Meaning() *Operator }
 
+// StepsOf returns the steps with state of a *topology.Operator; none if it is not typed. Package topology sets it.
+var StepsOf func(operator any) []Step
+
 // An Operator describes the steps that are fused to one operator.
 type Operator struct {
 	Steps      []Step   // those with state, in the order in which a snapshot holds them

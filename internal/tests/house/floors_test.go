@@ -69,7 +69,7 @@ var house = []string{
 	"internal/recovery/acker/tracking", "internal/recovery/acker", "internal/recovery/strategies",
 
 	// Tasks, and what runs them.
-	"internal/status", "internal/lifecycle", "internal/task/inflight", "internal/task", "internal/task/migrate", "internal/executor",
+	"internal/status", "internal/lifecycle", "internal/task/inflight", "internal/task/demand", "internal/task", "internal/task/migrate", "internal/executor",
 	"internal/inspect", "internal/replay", "internal/sim", "stream/streamtest",
 
 	// The cluster: what its roles share.
