@@ -77,7 +77,7 @@ func (m *mirror) apply(tx transaction, want counts, swaps bool, of func(tables.O
 			continue
 		}
 		rows, values := of(op)
-		n, err := m.write(tx, op, rows, values, swaps)
+		n, err := m.write(tx, op, rows, values, change{swaps: swaps, few: wanted <= ordinary})
 		switch {
 		case op == tables.Insert && sqlState(err) == "23505":
 			return misfit("it has a row in the place of one that the job inserts")
@@ -93,12 +93,12 @@ func (m *mirror) apply(tx transaction, want counts, swaps bool, of func(tables.O
 }
 
 // write executes the writes of one op, and returns how many rows they have concerned.
-func (m *mirror) write(tx transaction, op tables.Op, rows string, values []any, swaps bool) (all int64, err error) {
+func (m *mirror) write(tx transaction, op tables.Op, rows string, values []any, how change) (all int64, err error) {
 	switch {
 	case op == tables.Insert:
 		return tx.count(m.insert(rows), values...)
 	case m.keyless():
-		return m.deleteCopies(tx, rows, values)
+		return m.deleteCopies(tx, rows, values, how.few)
 	}
 	matches, err := m.matches(tx, rows, values)
 	if err != nil {
@@ -109,7 +109,7 @@ func (m *mirror) write(tx transaction, op tables.Op, rows string, values []any, 
 		if op == tables.Delete {
 			n, err = tx.count("DELETE FROM "+table(m.of.Table)+" t USING "+rows+" WHERE "+match, values...)
 		} else {
-			n, err = m.update(tx, rows+" WHERE "+match, values, change{swaps: swaps})
+			n, err = m.update(tx, rows+" WHERE "+match, values, how)
 		}
 		if err != nil {
 			return 0, err
@@ -183,8 +183,9 @@ func (m *mirror) insert(rows string) string {
 	return m.insertInto() + " SELECT " + m.listOf(m.given) + " FROM " + rows
 }
 
-// A change says how rows are updated.
+// A change says how rows are written.
 type change struct {
+	few   bool // they are no more than ordinary
 	swaps bool // they may have swapped unique values
 	keys  bool // a key may be spelt otherwise
 }

@@ -91,17 +91,21 @@ func (m *mirror) reconcileCopies(tx transaction, rows string) error {
 	return tx.exec(m.insert(lacking))
 }
 
-// deleteCopies deletes one row of a target without a key for each write.
-func (m *mirror) deleteCopies(tx transaction, rows string, values []any) (n int64, err error) {
+// deleteCopies deletes one row of a target without a key for each write. If these are few, an index finds them.
+func (m *mirror) deleteCopies(tx transaction, rows string, values []any, few bool) (n int64, err error) {
 	among := fmt.Sprintf(" JOIN (SELECT DISTINCT %s AS texts FROM %s) w ON w.texts = %s",
 		m.texts(m.wanted), rows, m.texts(m.present))
 	i := m.of.column(m.indexed)
-	if i >= 0 && !m.types[i].array {
-		among += fmt.Sprintf(" WHERE %[1]s = ANY (ARRAY(SELECT %[2]s FROM %[3]s)) "+
+	if few && i >= 0 && !m.types[i].array {
+		among += fmt.Sprintf(" WHERE %[1]s = ANY (ARRAY(SELECT DISTINCT %[2]s FROM %[3]s)) "+
 			"OR %[1]s IS NULL AND EXISTS (SELECT FROM %[3]s WHERE s.c%[4]d IS NULL)", m.present(i), m.wanted(i), rows, i)
 	}
+	statement := m.deleteWhere(among, rows, "k <= n")
+	if few { // the server may compare each row that it finds with the whole array
+		statement += " AND t.ctid = ANY (ARRAY(SELECT place FROM askback_gone))"
+	}
 	err = hashing(tx, func() (err error) {
-		n, err = tx.count(m.deleteWhere(among, rows, "k <= n"), values...)
+		n, err = tx.count(statement, values...)
 		return err
 	})
 	return n, err
@@ -114,7 +118,6 @@ func (m *mirror) deleteWhere(among, rows, condition string) string {
 			SELECT t.tableoid AS part, t.ctid AS place, %[2]s AS texts, row_number() OVER (PARTITION BY %[2]s) AS k
 			FROM %[1]s t%[3]s
 		) h LEFT JOIN (SELECT %[4]s AS texts, count(*) AS n FROM %[5]s GROUP BY 1) w USING (texts) WHERE %[6]s)
-		DELETE FROM %[1]s t WHERE t.ctid = ANY (ARRAY(SELECT place FROM askback_gone))
-			AND (t.tableoid, t.ctid) IN (TABLE askback_gone)`,
+		DELETE FROM %[1]s t WHERE (t.tableoid, t.ctid) IN (TABLE askback_gone)`,
 		table(m.of.Table), m.texts(m.present), among, m.texts(m.wanted), rows, condition)
 }

@@ -4,11 +4,14 @@ import (
 	"context"
 	"database/sql"
 	"database/sql/driver"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -200,6 +203,19 @@ func TestMirrorAcrossDeploys(t *testing.T) {
 			check(t, w.follow(t, b, c, 60, 1, askback.WithDir(dir)))
 		})
 	}
+	t.Run("the position is ahead of the log", func(t *testing.T) {
+		c, dir := begin(t)
+		var position string
+		check(t, w.db.QueryRow("SELECT position FROM "+c.Positions+" WHERE task = 'out.0'").Scan(&position))
+		l, _ := parseLedger(position)
+		l.Position = regexp.MustCompile(`(#|-)(\d+)"`).ReplaceAllStringFunc(l.Position, func(id string) string {
+			return fmt.Sprint(id[:1], must.Get(strconv.Atoi(id[1:len(id)-1]))+50, `"`)
+		})
+		t.Log(position, l.Position)
+		must.Get(w.db.Exec("UPDATE "+c.Positions+" SET position = $1", ledgerPrefix+string(must.Get(json.Marshal(l)))))
+		check(t, w.follow(t, b, c, 120, 1, askback.WithDir(dir)))
+		w.balanced(t, c)
+	})
 	t.Run("another table, and no change", func(t *testing.T) {
 		c, dir := begin(t)
 		c.Table = w.audited(t).Table
