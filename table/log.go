@@ -112,7 +112,7 @@ func newLog(in untyped, name, owner string, values *operator.Type, has bool) *lo
 	s := step{Name: name, Inputs: []operator.DeclaredInput{{From: in, Type: values}}, Output: l.feed.Records, Feed: &l.feed}
 	s.Make = func(x operator.Host) *operator.Part {
 		f, r := relation.NewFeed(x), l.reading
-		r.Signs = l.feed.Complete && l.feed.LogsAhead
+		r.Signs, r.Tied = l.feed.Complete && l.feed.LogsAhead, l.feed.Tied
 		for _, t := range l.tables {
 			r.Edits = append(r.Edits, t.edit(f.Editor(t.id, t.keys, t.row)))
 		}
@@ -163,7 +163,7 @@ type Editor[K, T any] struct {
 // Put sets the row of a key.
 func (e *Editor[K, T]) Put(key K, row T) { e.Patch(key, row, nil) }
 
-// Patch is Put, but the fields that keep names stay as they are. If it names any, the key must have a row.
+// Patch is Put, but the fields that keep names stay as they are. If the key has no row, they are bad; see Fail.
 func (e *Editor[K, T]) Patch(key K, row T, keep []string) {
 	e.key, e.row = key, row
 	e.to.Put(operator.RefTo(&e.key), operator.RefTo(&e.row), keep)

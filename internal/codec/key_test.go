@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"unsafe"
 
 	"pgregory.net/rapid"
 
@@ -154,7 +155,6 @@ func TestKeyOfRefuses(t *testing.T) {
 	type part struct {
 		List []int
 		M    map[string]int
-		P    *int
 		Any  any
 		Addr netip.Addr
 		r    io.Reader
@@ -165,14 +165,13 @@ func TestKeyOfRefuses(t *testing.T) {
 	want := `codec: codec.part cannot be a key:
 	part.List is of type []int: use an array, a string or []byte
 	part.M is of type map[string]int: use an array or a struct
-	part.P is of pointer type *int: use int
 	part.Any is of interface type interface {}, and its reader could not know the type of the value: use a concrete type, or stream.RegisterCodec
 	part.r is not exported and would be lost: export it, leave the field out with the tag ` + "`askback:\"-\"`" + `, or give the type MarshalBinary and UnmarshalBinary, or a codec by stream.RegisterCodec`
 	if err == nil || err.Error() != want {
 		t.Errorf("%v\nwant\n%s", err, want)
 	}
-	if k, err := KeyOf[*int](); err == nil || k != nil {
-		t.Errorf("a pointer: %v", err)
+	if k, err := KeyOf[*[]int](); err == nil || k != nil {
+		t.Errorf("a pointer to a slice: %v", err)
 	}
 }
 
@@ -232,6 +231,40 @@ func TestIntegerKeysAtTheirBounds(t *testing.T) {
 					t.Errorf("%d with room for %d bytes: % x, want % x", n, room, got, want)
 				}
 			}
+		}
+	}
+}
+
+func TestPointersInKeys(t *testing.T) {
+	type inner struct{ N *int }
+	type key struct {
+		Empty *struct{}
+		Inner *inner
+		Texts [1]*string
+		At    time.Time
+		Left  *int `askback:"-"`
+	}
+	form, err := KeyFor(reflect.TypeFor[key]())
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := [1]*string{new("")}
+	keys := []key{
+		{Empty: new(struct{}), Inner: &inner{new(0)}, Texts: text}, // the only one without nil
+		{Inner: &inner{new(0)}, Texts: text},
+		{Empty: new(struct{}), Inner: &inner{}, Texts: text},
+		{Empty: new(struct{}), Texts: text},
+		{Empty: new(struct{}), Inner: &inner{new(0)}},
+	}
+	for i, k := range keys {
+		var read key
+		err := form.Decode(form.Append(nil, unsafe.Pointer(&k)), unsafe.Pointer(&read))
+		if err != nil || !reflect.DeepEqual(read, k) {
+			t.Errorf("key %d comes back as %+v: %v", i, read, err)
+		}
+		hasNil := form.NilTest()(unsafe.Pointer(&k))
+		if hasNil != (i > 0) {
+			t.Errorf("key %d has a nil: %v", i, hasNil)
 		}
 	}
 }

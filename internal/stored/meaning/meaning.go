@@ -90,6 +90,9 @@ type Step struct {
 	Rows string `json:"-"`
 	// Loads are the sources of a table of table.Load. They are not in the version.
 	Loads []string `json:"-"`
+	// Cache marks rows that the job can get again: those of a table whose source copies it for another type, and
+	// those that a mirror was told. It is not in the version.
+	Cache bool `json:"-"`
 }
 
 // A Kind is a kind of state. The texts are hashed: never change one.
@@ -124,10 +127,22 @@ const (
 	TableTop    Kind = "table-top"
 	TableEnrich Kind = "table-enrich"
 	TableOutput Kind = "table-output"
+
+	TableConstant Kind = "table-constant"
+	TableUnion    Kind = "table-union"
+	TableExcept   Kind = "table-except"
+	TableOver     Kind = "table-over"
+	TableCompare  Kind = "table-compare"
 )
 
 // Derived reports whether state of the kind follows from base tables, so that no savepoint has it.
-func (k Kind) Derived() bool { return k == TableJoin || k == TableGroup || k == TableTop }
+func (k Kind) Derived() bool {
+	switch k {
+	case TableJoin, TableGroup, TableTop, TableConstant, TableUnion, TableExcept, TableOver, TableCompare:
+		return true
+	}
+	return false
+}
 
 // HasRows reports whether all input of a step of the kind is changes of tables.
 func (k Kind) HasRows() bool { return k == BaseTable || k == TableOutput || k.Derived() }
