@@ -93,6 +93,10 @@ func To[T any](in Table[T], name string, to Mirror[T]) {
 	if asks && asker.Keyless() {
 		o.NewKey, o.Singly = nil, true
 	}
+	mixed, isMixed := to.(relation.Mixed)
+	if isMixed {
+		o.Repeats = mixed.Repeats
+	}
 	writes := in.output(&s, o, func(next func(operator.Ref)) relation.Receiver {
 		w, serial := new(Write[T]), new(int64)
 		return relation.Receiver{

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"time"
@@ -57,7 +58,7 @@ func (m typedMirror[T]) Watch(job, step string) relation.Watch {
 // New implements stream.Sink.
 func (m typedMirror[T]) New() stream.Writer[tables.Write[T]] {
 	place := new(T)
-	w := newMirrorRow(m.config, place).writer(m.board)
+	w := newMirrorWriter([]*mirrorRow{newMirrorRow(m.config, place)}, m.board)
 	return &mirrorWriter[T]{w, w, place}
 }
 
@@ -86,6 +87,8 @@ func (w *mirrorWriter[T]) Write(ctx context.Context, v tables.Write[T]) error {
 type write struct {
 	op           tables.Op
 	serial, rows int64
+	target       int  // its index
+	foreign      bool // an earlier program has packed its row; see mirror_together.go
 	key          string
 	values       string // an element of an array's literal for each column, each followed by a NUL
 	flaw         string // if a value cannot be encoded, two more elements: its column, and the key with the cause
@@ -93,12 +96,14 @@ type write struct {
 
 func (w write) changes() bool { return w.op != tables.Begin && w.op != tables.Commit }
 
-// writer returns the runtime of one task. Its commits set their own time limits.
-func (r *mirrorRow) writer(b *board) (w *sink.Writer) {
-	open := func(task bolt.Task) (sink.Conn, error) { return newMirror(r, w, b, task), r.unfit }
-	w = sink.NewWriter(open, sink.Options{
-		Interval: time.Millisecond, Timeout: math.MaxInt64, MaxRecords: r.most, TakeOver: r.TakeOver,
-	})
+// newMirrorWriter returns the runtime of one task. Its commits set their own time limits.
+func newMirrorWriter(rows []*mirrorRow, b *board) (w *sink.Writer) {
+	o := sink.Options{Interval: time.Millisecond, Timeout: math.MaxInt64, MaxRecords: rows[0].most, TakeOver: true}
+	var unfit error
+	for _, r := range rows {
+		unfit, o.TakeOver = cmp.Or(unfit, r.unfit), o.TakeOver && r.TakeOver
+	}
+	w = sink.NewWriter(func(task bolt.Task) (sink.Conn, error) { return newMirror(rows, w, b, task), unfit }, o)
 	return w
 }
 
@@ -109,8 +114,9 @@ func putWrite(ctx context.Context, to *sink.Writer, w write, key []byte) error {
 		return err
 	}
 	m := conn.(*mirror)
-	if w.changes() && m.types != nil { // a debugger's replay has claimed nothing, and commits nothing
-		m.row.encode(&w, key, &m.target)
+	t := m.targets[w.target]
+	if w.changes() && !w.foreign && t.types != nil { // a debugger's replay has claimed nothing, and commits nothing
+		t.row.encode(&w, key, t)
 	}
 	m.added = append(m.added, w)
 	return to.Added()

@@ -3,6 +3,7 @@ package postgres
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	tables "github.com/askback/askback/table"
@@ -38,35 +39,38 @@ func (p *pace) due() time.Time {
 // transaction can go on, and refused is the alert.
 func (m *mirror) catchUp(tx transaction, l *ledger) (refused, err error) {
 	b := &l.Backlog
-	if err := inTurn(
-		func() error { return m.sameTypes(tx) },
-		func() error { return m.readTies(tx.ctx, tx.tx) },
-		func() error { return m.mayReplace(tx) },
-		func() error { return m.net(tx, b) },
-	); err != nil {
+	err = m.each(func(t *target) error {
+		return inTurn(
+			func() error { return t.sameTypes(tx) },
+			func() error { return t.readTies(tx.ctx, tx.tx) },
+			func() error { return t.mayReplace(tx, m.ledger) },
+			func() error { return t.net(tx, b) })
+	})
+	if err != nil {
 		return nil, err
 	}
-	rounds := m.serials(0, b.UpTo)
-	want, flawed, err := m.tally(tx, rounds)
+	b.Net = true
+	shares, all, err := m.stagedShares(tx, 0, b.UpTo)
+	flawed := slices.IndexFunc(shares, func(s *share) bool { return s.flawed })
 	switch {
 	case err != nil:
 		return nil, err
-	case want.all() != b.Writes || b.Whole && want != counts{b.Rows}:
+	case all.all() != b.Writes || b.Whole && all != counts{b.Rows}:
 		return nil, m.lostWrites()
-	case flawed:
-		return m.blameFlaw(tx, rounds)
+	case flawed >= 0:
+		return shares[flawed].blameFlaw(tx, *b)
 	}
-	err = m.swapping(func(swaps bool) error {
-		return tx.attempt(true, func() error { return refusalOf(m.applyBacklog(tx, *b, want, swaps)) })
+	err = swapping(func(swaps bool) error {
+		return tx.attempt(true, func() error { return refusalOf(m.applyBacklog(tx, *b, shares, swaps)) })
 	})
 	if isRefusal(err) {
-		return m.blame(tx, *b, err)
+		return m.blame(tx, *b, shares, err)
 	}
 	if err != nil {
 		return nil, err
 	}
-	l.Owns, l.Rows, l.Backlog = m.of.Table, new(b.Rows), backlog{}
-	return nil, tx.exec("DELETE FROM " + m.stage + " WHERE " + rounds)
+	l.Owns, l.Rows, l.Backlog = m.owns, new(b.Rows), backlog{}
+	return nil, unstage(tx, shares)
 }
 
 func (m *mirror) lostWrites() error {
@@ -86,36 +90,47 @@ func refusalOf(err error) error {
 	return suspect(err)
 }
 
-func (m *mirror) applyBacklog(tx transaction, b backlog, want counts, swaps bool) error {
-	rounds := m.serials(0, b.UpTo)
+func (m *mirror) applyBacklog(tx transaction, b backlog, shares []*share, swaps bool) error {
+	how := change{swaps: swaps, joint: new(joint)}
 	if !b.Whole {
 		return inTurn(
-			func() error { return m.applyStaged(tx, rounds, want, swaps) },
+			func() error { return apply(tx, shares, how) },
 			func() error { return tx.exec(checkNow) })
 	}
-	if err := m.reconcile(tx, m.staged(rounds), swaps); err != nil {
+	for _, s := range shares {
+		if err := s.reconcile(tx, s.staged(s.among), how.of(s.target)); err != nil {
+			return err
+		}
+	}
+	if err := hashing(tx, func() error { return how.joint.run(tx) }); err != nil {
 		return err
 	}
 	if err := tx.exec(checkNow); err != nil {
 		return err
 	}
-	n, err := m.count(tx)
-	if err == nil && (n > b.Rows || n < b.Rows && !m.cascades) {
-		return objection(fmt.Sprintf("it would have %d rows, and the job has %d: a trigger or policy skips or adds rows, "+
-			"or the table takes two keys of the program for one", n, b.Rows))
+	rows, err := m.count(tx)
+	if err != nil {
+		return err
 	}
-	return err
+	for i, s := range shares {
+		want := s.want.all()
+		if rows[i] > want || rows[i] < want && !s.cascades {
+			return objection(fmt.Sprintf("table %s would have %d rows, and the job has %d: a trigger or policy skips or "+
+				"adds rows, or the table takes two keys of the program for one", s.of.Table, rows[i], want))
+		}
+	}
+	return nil
 }
 
 // net leaves at most one write of each key in a backlog, as fold does. So the stage does not grow
 // beyond the table, however long a row is refused.
-func (m *mirror) net(tx transaction, b *backlog) error {
+func (t *target) net(tx transaction, b *backlog) error {
 	if b.Net {
 		return nil
 	}
 	// The last write of a key stays, with the op for the number of rows that all of them add. A role
 	// need not have the right to update the stage.
-	rounds := m.serials(0, b.UpTo)
+	rounds := t.serials(0, b.UpTo)
 	statement := fmt.Sprintf(`WITH keys AS (
 			SELECT %[3]s AS key, max(serial) AS last, sum((op = %[4]d)::int - (op = %[6]d)::int) AS adds
 			FROM %[1]s WHERE %[2]s GROUP BY 1 HAVING count(*) > 1
@@ -126,24 +141,24 @@ func (m *mirror) net(tx transaction, b *backlog) error {
 			FROM gone WHERE serial = last AND (op <> %[6]d OR adds <> 0) RETURNING 1
 		) SELECT (SELECT count(*) FROM gone) - (SELECT count(*) FROM kept),
 			EXISTS (SELECT FROM %[1]s WHERE %[2]s AND %[3]s IS NULL)`,
-		m.stage, rounds, m.extra(keyHash), tables.Insert, tables.Update, tables.Delete)
+		t.stage, rounds, t.extra(keyHash), tables.Insert, tables.Update, tables.Delete)
 	var fewer int64
 	var keyless bool
-	err := hashing(tx, func() error { return m.db.row(tx.ctx, tx.tx, statement).Scan(&fewer, &keyless) })
+	err := hashing(tx, func() error { return t.db.row(tx.ctx, tx.tx, statement).Scan(&fewer, &keyless) })
 	if err == nil && keyless {
 		return misfit("an earlier release has staged writes that it refuses")
 	}
-	b.Writes, b.Net = b.Writes-fewer, true
+	b.Writes -= fewer
 	return err
 }
 
 // tally counts staged writes, and reports whether any has a flaw.
-func (m *mirror) tally(tx transaction, condition string) (all counts, flawed bool, err error) {
+func (t *target) tally(tx transaction, condition string) (all counts, flawed bool, err error) {
 	var op tables.Op
 	var n, flaws int64
 	query := fmt.Sprintf("SELECT op, count(*), count(%s) FROM %s WHERE %s AND op BETWEEN %d AND %d GROUP BY 1",
-		m.extra(flawText), m.stage, condition, tables.Insert, tables.Delete)
-	err = m.db.each(tx.ctx, tx.tx, query, nil, []any{&op, &n, &flaws}, func() {
+		t.extra(flawText), t.stage, condition, tables.Insert, tables.Delete)
+	err = t.db.each(tx.ctx, tx.tx, query, nil, []any{&op, &n, &flaws}, func() {
 		all[op-tables.Insert] = n
 		flawed = flawed || flaws > 0
 	})

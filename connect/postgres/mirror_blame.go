@@ -12,52 +12,75 @@ import (
 
 // This file finds the row and the column for which a target refuses a backlog.
 
-// alert returns the error that users see. Private begins with the key, and may quote values.
-func (m *mirror) alert(remedy, column, private string) error {
+// refusesRow returns the alert that users see. Private begins with the key, and may quote values.
+func refusesRow(table, remedy, column, private string) error {
 	culprit := "It"
 	if column != "" {
 		culprit = fmt.Sprintf("Its column %q", column)
 	}
 	return fmt.Errorf("postgres: table %s refuses a row, and stays at its last good round: %s. %s %s %s",
-		m.of.Table, remedy, culprit, withhold.AtTuple, private)
+		table, remedy, culprit, withhold.AtTuple, private)
 }
 
 const correctIt = "correct the row, or change the table"
 
 // blameFlaw returns the alert for a staged write that could not be encoded.
-func (m *mirror) blameFlaw(tx transaction, condition string) (alert, err error) {
+func (t *target) blameFlaw(tx transaction, b backlog) (alert, err error) {
 	var op tables.Op
 	var column, private string
 	query := fmt.Sprintf("SELECT op, %s, %s FROM %s WHERE %s AND %[2]s IS NOT NULL ORDER BY serial LIMIT 1",
-		m.extra(flawColumn), m.extra(flawText), m.stage, condition)
-	if err := m.db.row(tx.ctx, tx.tx, query).Scan(&op, &column, &private); err != nil {
+		t.extra(flawColumn), t.extra(flawText), t.stage, t.serials(0, b.UpTo))
+	if err := t.db.row(tx.ctx, tx.tx, query).Scan(&op, &column, &private); err != nil {
 		return nil, err
 	}
 	if op == tables.Delete {
 		return nil, misfit("the job deletes a row that it cannot have written")
 	}
-	return m.alert(correctIt, column, private), nil
+	return refusesRow(t.of.Table, correctIt, column, private), nil
 }
 
 // blame returns the alert for the refusal of a backlog.
-func (m *mirror) blame(tx transaction, b backlog, refused error) (alert, err error) {
+func (m *mirror) blame(tx transaction, b backlog, shares []*share, refused error) (alert, err error) {
 	if errors.As(refused, new(objection)) {
 		return fmt.Errorf("postgres: table %s stays at its last good round: %w", m.of.Table, refused), nil
 	}
+	for _, s := range shares {
+		// By itself, a good row may lack the row of a target that it refers to.
+		if s.want.all() == 0 || s.tied && sqlState(refused) == "23503" {
+			continue
+		}
+		serial, err := s.findRow(tx, b, refused)
+		if err != nil {
+			return nil, err
+		}
+		if serial != 0 {
+			return s.blame(tx, serial, refused)
+		}
+	}
+	e := details(refused)
+	for _, t := range m.targets {
+		if len(m.targets) == 1 || t.of.Table == e.TableName || t.of.Table == e.SchemaName+"."+e.TableName {
+			return t.blame(tx, 0, refused)
+		}
+	}
+	return refusesRow(m.of.Table, correctIt, e.ColumnName, fmt.Sprintf("%v %.400s", refused, e.Detail)), nil
+}
+
+// blame returns the alert for the refusal of the write with a serial; that is 0 if the write is unknown.
+func (t *target) blame(tx transaction, serial int64, refused error) (alert, err error) {
 	remedy, key, column := correctIt, "", details(refused).ColumnName
 	if errors.As(refused, new(collision)) {
 		remedy += ". If rows only swap values, make the constraint DEFERRABLE INITIALLY DEFERRED: " +
 			"other tables refer to them, so they cannot be deleted and inserted"
 	}
-	serial, err := m.findRow(tx, b, refused)
-	if err == nil && serial != 0 {
-		key, err = m.keyOf(tx, serial)
+	if serial != 0 {
+		key, err = t.keyOf(tx, serial)
 	}
 	if err == nil && column == "" {
-		column, err = m.findColumn(tx, serial, refused)
+		column, err = t.findColumn(tx, serial, refused)
 	}
 	private := strings.TrimSpace(fmt.Sprintf("%s%v %.400s", key, refused, details(refused).Detail))
-	return m.alert(remedy, column, private), err
+	return refusesRow(t.of.Table, remedy, column, private), err
 }
 
 // repeats reports whether a statement is refused as the backlog was. It takes the statement back.
@@ -76,16 +99,16 @@ func repeats(tx transaction, statement string, refused error) (bool, error) {
 }
 
 // findRow returns the serial of a write that is refused by itself; 0 if it finds none. It halves the backlog.
-func (m *mirror) findRow(tx transaction, b backlog, refused error) (int64, error) {
+func (t *target) findRow(tx transaction, b backlog, refused error) (int64, error) {
 	var from, to int64
-	query := "SELECT coalesce(min(serial), 0), coalesce(max(serial), 0) FROM " + m.stage + " WHERE " + m.serials(0, b.UpTo)
-	if err := m.db.row(tx.ctx, tx.tx, query).Scan(&from, &to); err != nil {
+	query := "SELECT coalesce(min(serial), 0), coalesce(max(serial), 0) FROM " + t.stage + " WHERE " + t.serials(0, b.UpTo)
+	if err := t.db.row(tx.ctx, tx.tx, query).Scan(&from, &to); err != nil {
 		return 0, err
 	}
 	among := func(from, to int64) (bool, error) {
-		statement := m.insert(m.staged(fmt.Sprintf("%s AND op <> %d", m.serials(from, to), tables.Delete)))
-		if !m.keyless() { // a row is checked before its conflict is sought
-			statement += " ON CONFLICT (" + quote(m.of.Key...) + ") DO NOTHING"
+		statement := t.insert(t.staged(fmt.Sprintf("%s AND op <> %d", t.serials(from, to), tables.Delete)))
+		if !t.keyless() { // a row is checked before its conflict is sought
+			statement += " ON CONFLICT (" + quote(t.of.Key...) + ") DO NOTHING"
 		}
 		return repeats(tx, statement, refused)
 	}
@@ -109,16 +132,16 @@ func (m *mirror) findRow(tx transaction, b backlog, refused error) (int64, error
 }
 
 // keyOf returns the key of a staged write, and a colon.
-func (m *mirror) keyOf(tx transaction, serial int64) (string, error) {
-	values := make([]string, len(m.row.key))
+func (t *target) keyOf(tx transaction, serial int64) (string, error) {
+	values := make([]string, len(t.row.key))
 	var texts []string
 	var places []any
-	for k, i := range m.row.key {
+	for k, i := range t.row.key {
 		texts, places = append(texts, fmt.Sprintf("coalesce(s.c%d, 'NULL')", i)), append(places, &values[k])
 	}
-	query := "SELECT " + strings.Join(texts, ", ") + " FROM " + m.staged(m.serials(serial, serial))
-	err := m.db.row(tx.ctx, tx.tx, query).Scan(places...)
-	return m.row.showKey(values) + ": ", err
+	query := "SELECT " + strings.Join(texts, ", ") + " FROM " + t.staged(t.serials(serial, serial))
+	err := t.db.row(tx.ctx, tx.tx, query).Scan(places...)
+	return t.row.showKey(values) + ": ", err
 }
 
 // constrainedQuery names the columns of the constraint or index $2 of the table $1.
@@ -129,20 +152,20 @@ WHERE attrelid = to_regclass($1) AND (
 		WHERE indrelid = attrelid AND relname = $2))`
 
 // findColumn returns the columns of the violated constraint, or the one whose value alone is refused; or "".
-func (m *mirror) findColumn(tx transaction, serial int64, refused error) (string, error) {
+func (t *target) findColumn(tx transaction, serial int64, refused error) (string, error) {
 	e := details(refused)
 	if e.ConstraintName != "" && e.TableName != "" {
 		var names sql.NullString
 		of := quote(e.SchemaName) + "." + quote(e.TableName)
-		err := m.db.row(tx.ctx, tx.tx, constrainedQuery, of, e.ConstraintName).Scan(&names)
+		err := t.db.row(tx.ctx, tx.tx, constrainedQuery, of, e.ConstraintName).Scan(&names)
 		return names.String, err
 	}
 	if serial == 0 || !strings.HasPrefix(e.Code, "22") && e.DataTypeName == "" {
 		return "", nil
 	}
-	for i, col := range m.of.Columns {
+	for i, col := range t.of.Columns {
 		statement := fmt.Sprintf("INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM %s",
-			table(m.of.Table), quote(col.Name), m.given(i), m.staged(m.serials(serial, serial)))
+			table(t.of.Table), quote(col.Name), t.given(i), t.staged(t.serials(serial, serial)))
 		its, err := repeats(tx, statement, refused)
 		if err != nil || its {
 			return col.Name, err

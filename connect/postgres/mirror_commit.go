@@ -27,31 +27,30 @@ import (
 //
 // Invariant: the target is the table after a round, and the stage has the writes from there up to
 // the serial of the ledger. All three change together, and only under the newest claim. A mirror
-// that cannot rely on that is in doubt; see mirror_doubt.go.
+// that cannot rely on that is in doubt; see mirror_doubt.go. Under Together it has several targets,
+// each with a stage. Their writes are one series, with one ledger.
 type mirror struct {
-	target
-	of     *Config
-	row    *mirrorRow
-	writer *sink.Writer
-	board  *board
-	rules  rules.Rules
-	stage  string // quoted
-	id     int64  // marks its staged rows
-	claim  int64  // in the column run of its position
+	targets []*target
+	of      *Config // that of the first target, with the names of all
+	owns    string  // ledger.Owns, once a round is applied
+	layout  layout  // of all targets, at the claim
+	writer  *sink.Writer
+	board   *board
+	rules   rules.Rules
+	claim   int64 // in the column run of its position
 
 	added, queued, batch []write
 
 	asks atomic.Uint64 // that of the stored ledger
 
-	mu sync.Mutex // for the rest, since Tend may run beside a call of the task
-	ties
-	db      database
-	ledger  ledger
-	hasDeed bool
-	doubts  doubts
-	counter counter
-	tries   pace
-	refused error // the alert for the backlog
+	mu       sync.Mutex // for the rest, since Tend may run beside a call of the task
+	db       database
+	ledger   ledger
+	position string // the text that was last read from the database or committed
+	doubts   doubts
+	counter  counter
+	tries    pace
+	refused  error // the alert for the backlog
 }
 
 var _ sink.Healer = (*mirror)(nil)
@@ -62,16 +61,61 @@ const mirrorSettings = `, set_config('statement_timeout', '0', true), set_config
 	set_config('jit', 'off', true), CASE WHEN current_setting('transaction_timeout', true) <> '0'
 		THEN set_config('transaction_timeout', '0', true) END`
 
-func newMirror(r *mirrorRow, w *sink.Writer, b *board, task bolt.Task) *mirror {
-	name := fnv.New64a()
+// newMirror takes the settings of the connection from the first row.
+func newMirror(rows []*mirrorRow, w *sink.Writer, b *board, task bolt.Task) *mirror {
+	c, name := rows[0].Config, fnv.New64a()
 	fmt.Fprint(name, task.Topology, " ", task.Alias)
-	return &mirror{
-		of: &r.Config, row: r, writer: w, board: b, rules: rules.Rules(task.Rules),
-		stage: table(r.Held), id: int64(name.Sum64() >> 1),
+	m := &mirror{
+		of: &c, writer: w, board: b, rules: rules.Rules(task.Rules),
 		db: database{
-			open: r.Open, timeout: r.Timeout, positions: table(r.Positions), task: task, moreSettings: mirrorSettings,
+			open: c.Open, timeout: c.Timeout, positions: table(c.Positions), task: task, moreSettings: mirrorSettings,
 		},
 	}
+	var names, stages, elements []string
+	for _, r := range rows {
+		names, stages = append(names, r.Table), append(stages, r.Held)
+		elements = append(elements, `"`+arrayEscapes.Replace(table(r.Table))+`"`)
+	}
+	for _, r := range rows {
+		m.targets = append(m.targets, &target{
+			db: &m.db, of: &r.Config, row: r, stage: table(r.Held), id: int64(name.Sum64() >> 1),
+			group: "{" + strings.Join(elements, ",") + "}",
+		})
+	}
+	c.Table, c.Held, m.owns = strings.Join(names, " + "), strings.Join(stages, " or "), strings.Join(names, "\n")
+	return m
+}
+
+// each calls f for the targets in turn, until it fails.
+func (m *mirror) each(f func(*target) error) error {
+	for _, t := range m.targets {
+		if err := f(t); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// describe reads the targets.
+func (m *mirror) describe(ctx context.Context) error {
+	var shapes, types, forms []string
+	err := m.each(func(t *target) error {
+		err := t.describe(ctx, m)
+		shapes, types, forms = append(shapes, t.layout.Shape), append(types, t.layout.Types), append(forms, t.layout.Forms)
+		return err
+	})
+	m.layout = layout{strings.Join(shapes, "; "), strings.Join(types, "; "), strings.Join(forms, "; ")}
+	return err
+}
+
+// sameTypes checks those of all targets, or only of those that were written.
+func (m *mirror) sameTypes(tx transaction, all bool) error {
+	return m.each(func(t *target) error {
+		if !all && !t.written {
+			return nil
+		}
+		return t.sameTypes(tx)
+	})
 }
 
 // Claim implements sink.Conn.
@@ -83,7 +127,6 @@ func (m *mirror) Claim(ctx context.Context) (position string, err error) {
 	err = d.retry(ctx, func(ctx context.Context) error {
 		return inTurn(
 			func() error { return m.describe(ctx) },
-			func() error { return m.readDeed(ctx) },
 			func() error {
 				return d.row(ctx, d.conn, claim, d.task.Topology, d.task.Alias.String(), m.claim).Scan(&position)
 			})
@@ -93,6 +136,7 @@ func (m *mirror) Claim(ctx context.Context) (position string, err error) {
 	} else if err != nil {
 		return "", m.of.in(d.task, err)
 	}
+	m.position = position
 	stored, is := parseLedger(position)
 	if is {
 		m.ledger, position = stored, stored.Position
@@ -144,7 +188,7 @@ func (m *mirror) commit(ctx context.Context, batch []write, position string) err
 		p.next.Position = position
 		return m.transact(ctx, p, swaps)
 	}
-	err := m.swapping(func(swaps bool) error { return try(false, swaps) })
+	err := swapping(func(swaps bool) error { return try(false, swaps) })
 	if isRefusal(refusalOf(err)) {
 		err = try(true, false)
 	}
@@ -213,8 +257,9 @@ func (m *mirror) transact(ctx context.Context, p plan, swaps bool) error {
 	catchesUp := p.next.Backlog.UpTo != 0 && !began.Before(tries.due())
 	counts := p.rows >= 0 && began.After(m.counter.next)
 	var refused error
+	position := m.position
 	err := m.within(ctx, func(tx transaction, lift func() bool) (err error) {
-		if err := m.store(tx, p.next); err != nil {
+		if err := m.store(tx, p.next, &position); err != nil {
 			return err
 		}
 		if catchesUp || counts || p.discards || p.staged.all()+int64(len(p.whole)+len(p.tail)) > ordinary {
@@ -229,20 +274,23 @@ func (m *mirror) transact(ctx context.Context, p plan, swaps bool) error {
 			refused, err = m.catchUp(tx, &p.next)
 		}
 		if err == nil && catchesUp {
-			err = m.store(tx, p.next)
+			err = m.store(tx, p.next, &position)
 		}
-		if err == nil && p.next.Owns == m.of.Table {
-			err = m.writeDeed(tx)
+		if err == nil && p.next.Owns == m.owns {
+			err = m.each(func(t *target) error { return t.writeDeed(tx) })
 		}
 		if err != nil {
 			return err
 		}
-		return inTurn(func() error { return m.sameTypes(tx) }, tx.commit)
+		return inTurn(func() error { return m.sameTypes(tx, counts || catchesUp) }, tx.commit)
 	})
 	if err != nil {
 		return err
 	}
-	m.ledger, m.tries, m.hasDeed = p.next, tries, m.hasDeed || p.next.Owns == m.of.Table
+	m.ledger, m.tries, m.position = p.next, tries, position
+	for _, t := range m.targets {
+		t.hasDeed = t.hasDeed || p.next.Owns == m.owns
+	}
 	if catchesUp {
 		m.tried(refused, began)
 	}
@@ -271,37 +319,23 @@ func (m *mirror) show(alert error) {
 	m.refused = alert
 }
 
-// store writes a ledger, and so locks the position.
-func (m *mirror) store(tx transaction, l ledger) error {
-	d := &m.db
+// store replaces a position by a ledger, and so locks it.
+func (m *mirror) store(tx transaction, l ledger, position *string) error {
+	d, was := &m.db, *position
 	text, _ := json.Marshal(l) // it has no errors
-	update := "UPDATE " + d.positions + " SET position = $4, incarnation = $5 " + whereClaimed
-	n, err := tx.count(update,
-		d.task.Topology, d.task.Alias.String(), m.claim, ledgerPrefix+string(text), int64(d.task.Incarnation))
+	*position = ledgerPrefix + string(text)
+	update := "UPDATE " + d.positions + " SET position = $5, incarnation = $6 " + whereClaimed
+	n, err := tx.count(update, d.task.Topology, d.task.Alias.String(), m.claim, was, *position, int64(d.task.Incarnation))
 	if err == nil && n == 0 {
 		return m.fenced()
 	}
 	return err
 }
 
-const whereClaimed = "WHERE topology = $1 AND task = $2 AND run = $3"
+// whereClaimed also compares the position, since a backup or a standby may have an earlier one under the same claim.
+const whereClaimed = "WHERE topology = $1 AND task = $2 AND run = $3 AND position = $4"
 
 func (m *mirror) fenced() error {
-	return fmt.Errorf("%w: another task has claimed the position in %s, or it was removed", ErrFenced, m.db.positions)
-}
-
-func (m *mirror) execute(tx transaction, p plan, swaps bool) error {
-	if p.discards {
-		if err := tx.exec("DELETE FROM "+m.stage+" WHERE sink = $1 AND serial > $2", m.id, p.spared); err != nil {
-			return err
-		}
-	}
-	if p.discards && p.next.Begins { // before much is staged in vain
-		if err := m.mayReplace(tx); err != nil {
-			return err
-		}
-	}
-	return inTurn(
-		func() error { return m.applyRounds(tx, p, swaps) },
-		func() error { return m.copy(tx, p.tail) })
+	const text = "%w: another task has claimed the position in %s, or it was removed or put back"
+	return fmt.Errorf(text, ErrFenced, m.db.positions)
 }

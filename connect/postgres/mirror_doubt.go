@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/askback/askback/bolt"
@@ -41,9 +42,11 @@ func (m *mirror) review() {
 	case l.Asks != 0:
 		m.doubts.unsaved = true // the step may have another name
 	case l.Shape == "":
+	case l.Shape != m.layout.Shape && m.targets[0].row.packing != "":
+		m.doubt("the job has other targets now, or other keys, columns or types for them")
 	case l.Shape != m.layout.Shape:
 		m.doubt(fmt.Sprintf("it was written as %s, and the job now has %s", l.Shape, m.layout.Shape))
-	case l.Types == "" && slices.Contains(m.nullsSide, true):
+	case l.Types == "" && slices.Contains(m.targets[0].nullsSide, true):
 		m.doubt("an earlier release has written zero values for the missing side of a join")
 	case l.Types == "", hasAll && l.Forms == m.layout.Forms:
 		l.layout = m.layout
@@ -69,8 +72,14 @@ func (m *mirror) Doubt(why string) {
 	if m.db.task.Alias.Index != 0 {
 		return
 	}
-	if m.ledger.Owns == "" && m.hasDeed {
-		m.ledger.Owns = m.of.Table
+	if m.ledger.Owns == "" {
+		var owned []string
+		for _, t := range m.targets {
+			if t.hasDeed {
+				owned = append(owned, t.of.Table)
+			}
+		}
+		m.ledger.Owns = strings.Join(owned, "\n")
 	}
 	m.doubt(why)
 }
@@ -121,34 +130,42 @@ type counter struct {
 	shortOf    int64         // the serial at the last such count
 }
 
-// count counts the target's rows. That takes 0.2 % of the time at most. One slow count may have waited for a lock.
-func (m *mirror) count(tx transaction) (n int64, err error) {
+// count counts the rows of each target. That takes 0.2 % of the time at most. One slow count may have waited for a lock.
+func (m *mirror) count(tx transaction) (rows []int64, err error) {
 	c, began := &m.counter, time.Now()
-	err = m.db.row(tx.ctx, tx.tx, "SELECT count(*) FROM "+table(m.of.Table)).Scan(&n)
+	err = m.each(func(t *target) error {
+		rows = append(rows, 0)
+		return m.db.row(tx.ctx, tx.tx, "SELECT count(*) FROM "+table(t.of.Table)).Scan(&rows[len(rows)-1])
+	})
 	took := time.Since(began)
 	c.next, c.took = time.Now().Add(max(2*time.Second, 500*min(took, c.took))), took
-	return n, err
+	return rows, err
 }
 
 // recount compares the number of rows. A cascade deletes rows before the job hears of that, so the
 // job has time to follow: until a second count without a write in between, or for half a minute.
 func (m *mirror) recount(tx transaction, want int64, idle bool) error {
 	c := &m.counter
-	n, err := m.count(tx)
+	rows, err := m.count(tx)
+	var n int64
+	for _, some := range rows {
+		n += some
+	}
 	if err != nil || n == want {
 		c.shortSince = time.Time{}
 		return err
 	}
-	if err := m.readTies(tx.ctx, tx.tx); err != nil {
+	if err := m.each(func(t *target) error { return t.readTies(tx.ctx, tx.tx) }); err != nil {
 		return err
 	}
+	cascades := slices.ContainsFunc(m.targets, func(t *target) bool { return t.cascades })
 	first := c.shortSince.IsZero()
 	if first {
 		c.shortSince = time.Now()
 	}
 	still := !first && idle && c.shortOf == m.ledger.Serial
 	c.shortOf = m.ledger.Serial
-	if n < want && m.cascades && !still && time.Since(c.shortSince) < 30*time.Second {
+	if n < want && cascades && !still && time.Since(c.shortSince) < 30*time.Second {
 		return nil
 	}
 	return misfit(fmt.Sprintf("it has %d rows, and should have %d", n, want))
@@ -194,14 +211,15 @@ func (m *mirror) Tend(ctx context.Context) error {
 // look checks the position and the target while no write comes. It changes nothing.
 func (m *mirror) look(tx transaction, lift func() bool) error {
 	d := &m.db
-	n, err := tx.count("SELECT FROM "+d.positions+" "+whereClaimed, d.task.Topology, d.task.Alias.String(), m.claim)
+	query := "SELECT FROM " + d.positions + " " + whereClaimed
+	n, err := tx.count(query, d.task.Topology, d.task.Alias.String(), m.claim, m.position)
 	if n == 0 && (err == nil || sqlState(err) == "42P01") {
 		return m.fenced()
 	}
 	if err != nil || m.ledger.Rows == nil {
 		return err
 	}
-	if err := m.sameTypes(tx); err != nil {
+	if err := m.sameTypes(tx, true); err != nil {
 		return err
 	}
 	lift()

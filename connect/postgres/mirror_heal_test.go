@@ -47,7 +47,7 @@ func TestMirrorTargets(t *testing.T) {
 		w.exec(t, "INSERT INTO "+table(c.Table)+" VALUES (NULL, NULL, 5); ANALYZE "+table(c.Table))
 		var plan string
 		rows := "unnest('{NULL}'::text[], '{7}'::text[]) s (c0, c1)"
-		explain := "EXPLAIN (FORMAT YAML) DELETE FROM " + table(c.Table) + " t USING " + rows + " WHERE " + s.match("10")
+		explain := "EXPLAIN (FORMAT YAML) DELETE FROM " + table(c.Table) + " t USING " + rows + " WHERE " + s.targets[0].match("10")
 		check(t, w.db.QueryRow(explain).Scan(&plan))
 		if strings.Contains(plan, "Seq Scan") {
 			t.Error(plan)

@@ -3,6 +3,7 @@ package postgres
 import (
 	"fmt"
 	"math/rand/v2"
+	"strings"
 
 	tables "github.com/askback/askback/table"
 )
@@ -10,8 +11,8 @@ import (
 // A ledger is what the table of positions has for a mirror, as JSON after ledgerPrefix.
 type ledger struct {
 	Position string `json:"position"`       // the runtime's
-	Owns     string `json:"owns,omitempty"` // the table to which a round was last applied
-	Rows     *int64 `json:"rows,omitempty"` // in it then
+	Owns     string `json:"owns,omitempty"` // the tables to which a round was last applied, one a line
+	Rows     *int64 `json:"rows,omitempty"` // in them then
 	layout          // at the last Begin; zero in doubt
 	Serial   int64  `json:"serial,omitempty"`
 
@@ -49,6 +50,8 @@ type counts [3]int64
 
 func (c counts) all() int64 { return c[0] + c[1] + c[2] }
 
+func (l ledger) owns(table string) bool { return strings.Contains("\n"+l.Owns+"\n", "\n"+table+"\n") }
+
 // doubted returns the ledger of a mirror that trusts neither its target nor its stage.
 func (l ledger) doubted() ledger {
 	return ledger{Position: l.Position, Owns: l.Owns, Asks: rand.Uint64() | 1}
@@ -78,6 +81,9 @@ func (l ledger) plan(batch []write, now layout, defers bool) plan {
 			p, open = plan{discards: true, rows: -1}, i+1
 			l = ledger{Position: l.Position, Owns: l.Owns, layout: now, Begins: true}
 		case l.Asks != 0:
+		case w.foreign:
+			p = plan{rows: -1, doubt: "the job has sent rows of an earlier program"}
+			l = l.doubted()
 		case l.Shape == "":
 			p = plan{rows: -1, doubt: "the database has no record of the rows that the job has written"}
 			l = l.doubted()
@@ -125,7 +131,7 @@ func (p *plan) end(l *ledger, last []write, commit write, defers bool) {
 	l.Staged, l.Begins, l.Flawed = counts{}, false, false
 }
 
-// fold returns the net writes of several rounds, by op from Insert on.
+// fold returns the net writes of several rounds to one target, by op from Insert on.
 func fold(writes []write) (net [3][]write) {
 	type history struct{ first, last int }
 	keys := make(map[string]history, len(writes))

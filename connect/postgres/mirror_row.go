@@ -23,6 +23,8 @@ type mirrorRow struct {
 	plain []bool   // by column: its field has no form of its own
 	sides [][]side // by column: those in which its field lies
 	text  []byte
+
+	packing string // under Together, what the rows of all targets depend on
 }
 
 func newMirrorRow(c Config, place any) *mirrorRow {

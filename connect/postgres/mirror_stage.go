@@ -34,44 +34,45 @@ func (w write) elements() string {
 }
 
 // extra returns the expression for such an element.
-func (m *mirror) extra(element int) string { return fmt.Sprintf("vals[%d]", len(m.types)+element) }
+func (t *target) extra(element int) string { return fmt.Sprintf("vals[%d]", len(t.types)+element) }
 
 // serials returns the condition for the mirror's staged writes in a range.
-func (m *mirror) serials(from, to int64) string {
-	return fmt.Sprintf("sink = %d AND serial BETWEEN %d AND %d", m.id, from, to)
+func (t *target) serials(from, to int64) string {
+	return fmt.Sprintf("sink = %d AND serial BETWEEN %d AND %d", t.id, from, to)
 }
 
 // staged returns the staged writes that meet a condition, as a relation like that of unnest.
-func (m *mirror) staged(condition string) string {
-	columns := make([]string, len(m.types))
+func (t *target) staged(condition string) string {
+	columns := make([]string, len(t.types))
 	for i := range columns {
 		columns[i] = fmt.Sprintf("vals[%d] AS c%d", i+1, i)
 	}
-	return fmt.Sprintf("(SELECT %s FROM %s WHERE %s) s", strings.Join(columns, ", "), m.stage, condition)
+	return fmt.Sprintf("(SELECT %s FROM %s WHERE %s) s", strings.Join(columns, ", "), t.stage, condition)
 }
 
 var copyEscapes = strings.NewReplacer(`\`, `\\`, "\n", `\n`, "\r", `\r`, "\t", `\t`, "\x00", ",")
 
 // copy stages writes: by COPY, unless the driver is not pgx or is wrapped.
-func (m *mirror) copy(tx transaction, writes []write) error {
+func (t *target) copy(tx transaction, writes []write) error {
 	if len(writes) == 0 {
 		return nil
 	}
 	copied := false
-	m.db.doing("copy")
-	err := m.db.conn.Raw(func(driver any) error {
+	t.written = true
+	t.db.doing("copy")
+	err := t.db.conn.Raw(func(driver any) error {
 		conn, is := driver.(interface{ Conn() *pgx.Conn })
 		if copied = is; !is {
 			return nil
 		}
 		var text []byte
 		for _, w := range writes {
-			for _, n := range [...]int64{m.id, w.serial, int64(w.op)} {
+			for _, n := range [...]int64{t.id, w.serial, int64(w.op)} {
 				text = append(strconv.AppendInt(text, n, 10), '\t')
 			}
 			text = append(append(append(text, '{'), copyEscapes.Replace(w.elements())...), "}\n"...)
 		}
-		_, err := conn.Conn().PgConn().CopyFrom(tx.ctx, bytes.NewReader(text), "COPY "+m.stage+" FROM STDIN")
+		_, err := conn.Conn().PgConn().CopyFrom(tx.ctx, bytes.NewReader(text), "COPY "+t.stage+" FROM STDIN")
 		return err
 	})
 	if err != nil || copied {
@@ -82,12 +83,12 @@ func (m *mirror) copy(tx transaction, writes []write) error {
 		vals := appendElement(nil, "{"+strings.ReplaceAll(w.elements(), "\x00", ",")+"}")
 		writes[i].values = fmt.Sprintf("%d\x00%d\x00%s", w.serial, w.op, vals)
 	}
-	rows, values := m.unnest(writes)
-	return tx.exec(fmt.Sprintf("INSERT INTO %s SELECT %d, c0::bigint, c1::smallint, c2::text[] FROM %s", m.stage, m.id, rows), values...)
+	rows, values := t.unnest(writes)
+	return tx.exec(fmt.Sprintf("INSERT INTO %s SELECT %d, c0::bigint, c1::smallint, c2::text[] FROM %s", t.stage, t.id, rows), values...)
 }
 
 // unnest returns writes as a relation s of texts c0, c1 and so on, and its parameters.
-func (*mirror) unnest(writes []write) (relation string, values []any) {
+func (*target) unnest(writes []write) (relation string, values []any) {
 	columns := make([][]byte, strings.Count(writes[0].values, "\x00"))
 	for _, w := range writes {
 		for i := range columns {

@@ -10,8 +10,21 @@ import (
 	"github.com/askback/askback/bolt"
 )
 
-// A target is what a mirror has read of its table at the claim. Its slices are by column.
+// A target is one table of a mirror.
 type target struct {
+	db    *database
+	of    *Config
+	row   *mirrorRow
+	stage string // quoted
+	id    int64  // marks the staged rows of its mirror
+	group string // all tables of its mirror, as the literal of an array
+
+	// Under the mirror's lock.
+	ties
+	hasDeed bool
+	written bool // since its types were checked
+
+	// What the claim has read. The slices are by column.
 	types      []columnType
 	columns    []declaration
 	nullsSide  []bool // it takes NULL if its side of a table.Pair is missing
@@ -32,10 +45,12 @@ type ties struct {
 	linked            bool   // a delete from the target changes rows that refer to it
 	cascades          bool   // a delete from another table deletes rows of the target
 	indexed           string // a column that it writes and that begins an index, or ""
+	tied              bool   // a foreign key leads from it to a target of its mirror, or from one to it
 }
 
-// tiesQuery returns those of the table $1, of which the mirror writes the columns $2.
-const tiesQuery = `WITH tree AS (SELECT to_regclass($1) UNION SELECT relid FROM pg_partition_tree(to_regclass($1)))
+// tiesQuery returns those of the table $1, of which the mirror writes the columns $2. $3 is target.group.
+const tiesQuery = `WITH tree AS (SELECT to_regclass($1) UNION SELECT relid FROM pg_partition_tree(to_regclass($1))),
+	targets AS (SELECT to_regclass(unnest($3::text[])))
 SELECT coalesce(string_agg(', ' || quote_ident(attname), ''), ''),
 	coalesce(string_agg(', t.' || quote_ident(attname), ''), ''),
 	EXISTS (SELECT FROM pg_constraint WHERE confrelid IN (TABLE tree) AND confdeltype <> 'a'),
@@ -43,59 +58,62 @@ SELECT coalesce(string_agg(', ' || quote_ident(attname), ''), ''),
 	coalesce((SELECT a.attname::text FROM pg_index JOIN pg_class i ON i.oid = indexrelid JOIN pg_am m ON m.oid = i.relam
 		JOIN pg_attribute a ON a.attrelid = indrelid AND a.attnum = indkey[0]
 		WHERE indrelid = to_regclass($1) AND amname = 'btree' AND indpred IS NULL AND a.attname = ANY ($2::text[])
-		ORDER BY indexrelid LIMIT 1), '')
+		ORDER BY indexrelid LIMIT 1), ''),
+	EXISTS (SELECT FROM pg_constraint WHERE conrelid IN (TABLE targets) AND confrelid IN (TABLE targets)
+		AND to_regclass($1) IN (conrelid, confrelid))
 FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped AND attgenerated = ''
 	AND attname <> ALL ($2::text[])`
 
-func (m *mirror) readTies(ctx context.Context, q querier) error {
-	found := m.db.row(ctx, q, tiesQuery, table(m.of.Table), m.of.list())
-	return found.Scan(&m.others, &m.qualified, &m.linked, &m.cascades, &m.indexed)
+func (t *target) readTies(ctx context.Context, q querier) error {
+	found := t.db.row(ctx, q, tiesQuery, table(t.of.Table), t.of.list(), t.group)
+	return found.Scan(&t.others, &t.qualified, &t.linked, &t.cascades, &t.indexed, &t.tied)
 }
 
 // describe reads the target, makes the sink's tables, and checks the rights to write.
-func (m *mirror) describe(ctx context.Context) error {
-	d := &m.db
+func (t *target) describe(ctx context.Context, of *mirror) error {
+	d := t.db
 	return inTurn(
-		func() error { return m.readTarget(ctx) },
-		func() error { return d.mayDelete(ctx, m.of) },
+		func() error { return t.readTarget(ctx, of) },
+		func() error { return d.mayDelete(ctx, t.of) },
 		func() error { return d.ready(ctx) },
-		func() error { return d.create(ctx, m.stage, stageColumns) },
+		func() error { return d.create(ctx, t.stage, stageColumns) },
 		func() error {
 			const probe = "EXPLAIN WITH d AS (DELETE FROM %s RETURNING sink, serial, op, vals) INSERT INTO %[1]s TABLE d"
-			return needs(d.exec(ctx, fmt.Sprintf(probe, m.stage)), "SELECT, INSERT and DELETE")
+			return needs(d.exec(ctx, fmt.Sprintf(probe, t.stage)), "SELECT, INSERT and DELETE")
 		},
-		func() error { return m.readTies(ctx, d.conn) })
+		func() error { return t.readTies(ctx, d.conn) },
+		func() error { return t.readDeed(ctx) })
 }
 
-func (m *mirror) readTarget(ctx context.Context) (err error) {
-	d := &m.db
-	m.columns, err = m.declarations(ctx, d.conn) // first, so that a change from here on is noticed
+func (t *target) readTarget(ctx context.Context, of *mirror) (err error) {
+	d := t.db
+	t.columns, err = t.declarations(ctx, d.conn) // first, so that a change from here on is noticed
 	if err != nil {
 		return err
 	}
-	if err := d.exec(ctx, m.probe()); err != nil {
+	if err := d.exec(ctx, t.probe()); err != nil {
 		return err
 	}
-	m.types, err = d.columnTypes(ctx, m.of)
+	t.types, err = d.columnTypes(ctx, t.of)
 	if err != nil {
 		return err
 	}
-	m.row.warnOfLoss(m.of, m.types, m.writer.Notice)
-	m.nullsSide = make([]bool, len(m.types))
+	t.row.warnOfLoss(t.of, t.types, of.writer.Notice)
+	t.nullsSide = make([]bool, len(t.types))
 	var types, forms []string
-	for i, t := range m.types {
-		m.nullsSide[i] = len(m.row.sides[i]) > 0 && !t.notNull && m.rules.MirrorsHeal()
+	for i, typ := range t.types {
+		t.nullsSide[i] = len(t.row.sides[i]) > 0 && !typ.notNull && of.rules.MirrorsHeal()
 		nulls := ""
-		if m.nullsSide[i] {
+		if t.nullsSide[i] {
 			nulls = " or NULL"
 		}
-		types, forms = append(types, t.declared+nulls), append(forms, formOf(t)+nulls)
+		types, forms = append(types, typ.declared+nulls), append(forms, formOf(typ)+nulls)
 	}
-	m.layout = layout{
-		Shape: fmt.Sprintf("table %s, key %v, columns %v", m.of.Table, m.of.Key, m.of.Columns),
+	t.layout = layout{
+		Shape: fmt.Sprintf("table %s, key %v, columns %v", t.of.Table, t.of.Key, t.of.Columns) + t.row.packing,
 		Types: strings.Join(types, ", "), Forms: strings.Join(forms, ", "),
 	}
-	return d.row(ctx, d.conn, "SELECT getdatabaseencoding() <> 'SQL_ASCII'").Scan(&m.checksText)
+	return d.row(ctx, d.conn, "SELECT getdatabaseencoding() <> 'SQL_ASCII'").Scan(&t.checksText)
 }
 
 // formOf returns a name that is the same for types whose values are encoded alike.
@@ -110,36 +128,36 @@ func formOf(t columnType) string {
 }
 
 // probe is Config.probe for a table whose identity columns get the job's values.
-func (m *mirror) probe() string {
-	nulls := strings.TrimSuffix(strings.Repeat("NULL, ", len(m.columns)), ", ")
-	probe := "EXPLAIN " + m.insertInto() + " VALUES (" + nulls + ")"
-	if m.keyless() {
+func (t *target) probe() string {
+	nulls := strings.TrimSuffix(strings.Repeat("NULL, ", len(t.columns)), ", ")
+	probe := "EXPLAIN " + t.insertInto() + " VALUES (" + nulls + ")"
+	if t.keyless() {
 		return probe
 	}
 	var set []string
-	for i, col := range m.of.Columns {
-		if !m.columns[i].always && !slices.Contains(m.row.key, i) {
+	for i, col := range t.of.Columns {
+		if !t.columns[i].always && !slices.Contains(t.row.key, i) {
 			set = append(set, quote(col.Name)+" = EXCLUDED."+quote(col.Name))
 		}
 	}
-	probe += " ON CONFLICT (" + quote(m.of.Key...) + ") DO "
+	probe += " ON CONFLICT (" + quote(t.of.Key...) + ") DO "
 	if len(set) == 0 {
 		return probe + "NOTHING"
 	}
 	return probe + "UPDATE SET " + strings.Join(set, ", ")
 }
 
-func (m *mirror) keyless() bool { return len(m.of.Key) == 0 }
+func (t *target) keyless() bool { return len(t.of.Key) == 0 }
 
-func (m *mirror) declarations(ctx context.Context, q querier) ([]declaration, error) {
+func (t *target) declarations(ctx context.Context, q querier) ([]declaration, error) {
 	const query = "SELECT attname::text, format_type(atttypid, atttypmod), attnotnull, attidentity = 'a' " +
 		"FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0"
-	all := make([]declaration, len(m.of.Columns))
+	all := make([]declaration, len(t.of.Columns))
 	var name string
 	var one declaration
 	places := []any{&name, &one.declared, &one.notNull, &one.always}
-	err := m.db.each(ctx, q, query, []any{table(m.of.Table)}, places, func() {
-		i := m.of.column(name)
+	err := t.db.each(ctx, q, query, []any{table(t.of.Table)}, places, func() {
+		i := t.of.column(name)
 		if i >= 0 {
 			all[i] = one
 		}
@@ -151,58 +169,60 @@ func (m *mirror) declarations(ctx context.Context, q querier) ([]declaration, er
 var errAltered = errors.New("has another type now")
 
 // sameTypes makes sure that no value was cast to a type that its column has had earlier.
-func (m *mirror) sameTypes(tx transaction) error {
-	now, err := m.declarations(tx.ctx, tx.tx)
+func (t *target) sameTypes(tx transaction) error {
+	now, err := t.declarations(tx.ctx, tx.tx)
 	if err != nil {
 		return err
 	}
 	for i, column := range now {
-		if column != m.columns[i] && column.declared != "" {
-			return fmt.Errorf("column %q %w", m.of.Columns[i].Name, errAltered)
+		if column != t.columns[i] && column.declared != "" {
+			return fmt.Errorf("column %q %w", t.of.Columns[i].Name, errAltered)
 		}
 	}
+	t.written = false
 	return nil
 }
 
 // mayReplace returns an error if the target has rows of others.
-func (m *mirror) mayReplace(tx transaction) error {
-	if m.ledger.Owns == m.of.Table || m.of.TakeOver {
+func (t *target) mayReplace(tx transaction, l ledger) error {
+	if l.owns(t.of.Table) || t.of.TakeOver {
 		return nil
 	}
-	empty, err := m.isEmpty(tx)
+	empty, err := t.isEmpty(tx)
 	if err != nil || empty {
 		return err
 	}
 	const remedy = "empty it, or set Config.TakeOver to have them replaced, and resume"
-	return bolt.Permanent(fmt.Errorf("%w: it has rows that this job has not written: %s", bolt.ErrOutputExists, remedy))
+	const text = "%w: table %s: it has rows that this job has not written: %s"
+	return bolt.Permanent(fmt.Errorf(text, bolt.ErrOutputExists, t.of.Table, remedy))
 }
 
-func (m *mirror) isEmpty(tx transaction) (empty bool, err error) {
-	err = m.db.row(tx.ctx, tx.tx, "SELECT NOT EXISTS (SELECT FROM "+table(m.of.Table)+")").Scan(&empty)
+func (t *target) isEmpty(tx transaction) (empty bool, err error) {
+	err = t.db.row(tx.ctx, tx.tx, "SELECT NOT EXISTS (SELECT FROM "+table(t.of.Table)+")").Scan(&empty)
 	return empty, err
 }
 
 // deed is the comment of the stage. It shows whose the target's rows are if the position is lost.
-func (m *mirror) deed() string {
-	return fmt.Sprintf("askback: mirror %d has written table %x", m.id, m.of.Table)
+func (t *target) deed() string {
+	return fmt.Sprintf("askback: mirror %d has written table %x", t.id, t.of.Table)
 }
 
-func (m *mirror) readDeed(ctx context.Context) error {
+func (t *target) readDeed(ctx context.Context) error {
 	const query = "SELECT obj_description(to_regclass($1), 'pg_class') IS NOT DISTINCT FROM $2"
-	return m.db.row(ctx, m.db.conn, query, m.stage, m.deed()).Scan(&m.hasDeed)
+	return t.db.row(ctx, t.db.conn, query, t.stage, t.deed()).Scan(&t.hasDeed)
 }
 
 // writeDeed writes it once the mirror owns its target. A role that does not own the stage goes without.
-func (m *mirror) writeDeed(tx transaction) error {
-	if m.hasDeed {
+func (t *target) writeDeed(tx transaction) error {
+	if t.hasDeed {
 		return nil
 	}
 	var may bool
 	const query = "SELECT pg_has_role(relowner, 'USAGE') FROM pg_class WHERE oid = to_regclass($1)"
-	if err := m.db.row(tx.ctx, tx.tx, query, m.stage).Scan(&may); err != nil || !may {
+	if err := t.db.row(tx.ctx, tx.tx, query, t.stage).Scan(&may); err != nil || !may {
 		return err
 	}
-	return tx.exec("COMMENT ON TABLE " + m.stage + " IS '" + m.deed() + "'")
+	return tx.exec("COMMENT ON TABLE " + t.stage + " IS '" + t.deed() + "'")
 }
 
 // inTurn calls functions until one fails.

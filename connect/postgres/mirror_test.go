@@ -279,7 +279,7 @@ func claim[T any](t *testing.T, c Config, serial *int64) script[T] {
 	check(t, row.unfit)
 	w := sink.NewWriter(func(bolt.Task) (sink.Conn, error) { return nil, nil }, sink.Options{})
 	check(t, w.Prepare(contextOf(1)))
-	s.mirror = newMirror(row, w, new(board), w.Task())
+	s.mirror = newMirror([]*mirrorRow{row}, w, new(board), w.Task())
 	t.Cleanup(func() { check(t, s.Close()) })
 	must.Get(s.Claim(t.Context()))
 	return s
@@ -289,7 +289,8 @@ func (s script[T]) do(op tables.Op, rows ...T) script[T] {
 	for _, *s.place = range rows {
 		*s.serial++
 		w := write{op: op, serial: *s.serial}
-		s.row.encode(&w, must.Get(s.row.appendKey(nil)), &s.target)
+		to := s.targets[0]
+		to.row.encode(&w, must.Get(to.row.appendKey(nil)), to)
 		s.added = append(s.added, w)
 	}
 	return s
@@ -376,7 +377,7 @@ func TestMirrorTransactions(t *testing.T) {
 	t.Run("staged rows are lost", func(t *testing.T) {
 		c, s := open(t, "word text PRIMARY KEY, n int")
 		check(t, s.do(tables.Insert, row{"a", 1}).send())
-		w.exec(t, "TRUNCATE "+s.stage)
+		w.exec(t, "TRUNCATE "+s.targets[0].stage)
 		check(t, s.mark(tables.Commit, 1).send())
 		s.asksFor(t, row{"a", 1})
 		w.is(t, c, all, "(a,1)")

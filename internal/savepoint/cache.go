@@ -21,7 +21,7 @@ func (c Choices) withoutStaleCaches(was *Manifest, now []Declared) Choices {
 
 // takesAll reports whether all values of an old step fit, as far as that is known here.
 func (s *Declared) takesAll(old *Step) bool {
-	if s.Unseen || s.Fit == nil {
+	if s.Fit == nil {
 		return true
 	}
 	for _, t := range old.Tables {

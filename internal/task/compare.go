@@ -21,9 +21,7 @@ import (
 func Compare(plan *topology.Plan, was *savepoint.Manifest, choices savepoint.Choices) savepoint.Changes {
 	var steps []savepoint.Declared
 	for _, op := range plan.Operators {
-		steps = append(steps, declare(op, rehearsal{contract.NoTask{}, state.NewStore(), bolt.Task{
-			Topology: was.Topology, Job: was.Job, Alias: op.Tasks[0].Alias, Parallel: op.Parallel, Strategy: plan.Strategy, Rules: int(rules.Latest),
-		}})...)
+		steps = append(steps, declare(op, rehearsalOf(plan, op, was))...)
 	}
 	choices = choices.Recalling(was, steps)
 	_, flights := routesOf(plan, was, choices)
@@ -100,6 +98,13 @@ type rehearsal struct {
 	contract.NoTask
 	store *state.Store
 	task  bolt.Task
+}
+
+func rehearsalOf(plan *topology.Plan, op *topology.Operator, was *savepoint.Manifest) rehearsal {
+	return rehearsal{contract.NoTask{}, state.NewStore(), bolt.Task{
+		Topology: was.Topology, Job: was.Job, Alias: op.Tasks[0].Alias, Parallel: op.Parallel,
+		Strategy: plan.Strategy, Rules: int(rules.Latest),
+	}}
 }
 
 func (r rehearsal) Task() bolt.Task     { return r.task }

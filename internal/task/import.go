@@ -12,6 +12,7 @@ import (
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/task/inflight"
 	"github.com/askback/askback/msgid"
+	"github.com/askback/askback/topology"
 )
 
 var errEnough = errors.New("the operator takes no more entries")
@@ -126,12 +127,23 @@ func (d *savepoints) declared(own *operator.Instance) ([]savepoint.Declared, err
 		if op == d.cfg.Task.Operator {
 			continue
 		}
-		for _, s := range declare(op, nil) {
-			s.Ignored = true
+		for _, s := range d.declareOther(op) {
+			s.Unseen, s.Ignored = true, true
 			all = append(all, s)
 		}
 	}
 	return all, err
+}
+
+// declareOther returns the outline of an operator. A mirror also needs the types of the step before it:
+// they decide whether the writes in flight arrive.
+func (d *savepoints) declareOther(op *topology.Operator) []savepoint.Declared {
+	outline, own := declare(op, nil), d.cfg.Task.Operator
+	feeds := slices.ContainsFunc(own.Inputs, func(e *topology.Edge) bool { return e.From == op })
+	if !feeds || !slices.ContainsFunc(outline, inflight.Mirrors) {
+		return outline
+	}
+	return declare(op, rehearsalOf(d.cfg.Plan, op, new(savepoint.Manifest)))
 }
 
 // inherit takes over what describe has noted of a step. Held is how many entries it had, beside its

@@ -20,6 +20,8 @@ type Output struct {
 	NewKey func() func(dst []byte, row operator.Ref) ([]byte, error)
 	// Singly has each copy of a row that is its own key told like a row with a key of its own.
 	Singly bool
+	// Repeats is that of a Mixed mirror, or nil.
+	Repeats func(key []byte) bool
 	// Watch is that of an Asker; nil if the mirror is none.
 	Watch func(job string) Watch
 }
@@ -123,7 +125,7 @@ func (s *outputting) apply(c *changes, first bool) error {
 	for _, sign := range passes {
 		for c.rewind(); !s.x.Failed() && c.nextKey(); {
 			var err error
-			if sign == 0 {
+			if sign == 0 && !s.repeats(c.key) {
 				err = s.replace(c, first)
 			} else {
 				err = s.count(c, first, sign)
@@ -139,9 +141,12 @@ func (s *outputting) apply(c *changes, first bool) error {
 	return nil
 }
 
+// repeats reports whether the row of a key may be there several times, and is told singly.
+func (s *outputting) repeats(key []byte) bool { return s.Singly || s.Repeats != nil && s.Repeats(key) }
+
 // surplus returns how many rows repeat another, if they are told singly. A savepoint does not hold that number.
 func (s *outputting) surplus() int64 {
-	if !s.Singly {
+	if !s.Singly && s.Repeats == nil {
 		return 0
 	}
 	all, known := s.kept.Get(keySurplus)
@@ -171,7 +176,7 @@ func (s *outputting) sweep(c *changes) {
 	}
 }
 
-// count applies the change of a row that is its own key, if that has a sign.
+// count applies the change of a row that may repeat, if that has a sign. The sign 0 stands for both.
 func (s *outputting) count(c *changes, first bool, sign int64) error {
 	c.next()
 	if !first && c.n*sign < 0 {
@@ -184,13 +189,17 @@ func (s *outputting) count(c *changes, first bool, sign int64) error {
 	if !first {
 		is += was
 	}
-	if is < 0 {
-		return errRetracted("the row " + s.coder.show(c.key))
+	row := c.key
+	if s.NewKey != nil {
+		row = c.data
 	}
-	if (is-was)*sign <= 0 {
+	if is < 0 {
+		return errRetracted("the row " + s.coder.show(row))
+	}
+	if is == was || (is-was)*sign < 0 {
 		return nil
 	}
-	err := s.coder.decode(c.key, s.row)
+	err := s.coder.decode(row, s.row)
 	if err == nil {
 		s.set(c.key, was, is, c.round)
 	}
@@ -251,7 +260,7 @@ func (s *outputting) set(key []byte, was, is, round int64) {
 			s.detach(stored)
 		}
 	}
-	if s.Singly && max(was, is) > 1 {
+	if s.repeats(key) && max(was, is) > 1 {
 		s.kept.Put(keySurplus, s.surplus()+max(is, 1)-max(was, 1))
 	}
 	if is > 1 {
@@ -265,7 +274,7 @@ func (s *outputting) set(key []byte, was, is, round int64) {
 
 // tell emits the row that has been read.
 func (s *outputting) tell(key []byte, was, is, round int64) {
-	if !s.Singly {
+	if !s.repeats(key) {
 		*s.to.Serial++
 		s.to.Change(key, s.row, was, is, round)
 		return

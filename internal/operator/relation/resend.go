@@ -16,6 +16,11 @@ type Asker interface {
 	Watch(job, sink string) Watch
 }
 
+// A Mixed mirror has rows with a key, and rows that may repeat. The key of such a row tells all of it.
+type Mixed interface {
+	Repeats(key []byte) bool
+}
+
 // A Watch tells whether a mirror asks for the whole table.
 type Watch interface {
 	// Asks returns a new number, and never 0, each time that it does. It does not wait.

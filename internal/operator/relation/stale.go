@@ -24,6 +24,8 @@ const (
 type uniqueKernel interface {
 	// has reports whether it has a row of the key.
 	has(key []byte) bool
+	// repeats reports whether the key is an exception, whose row may be there several times.
+	repeats(key []byte) bool
 	// clash returns the error for the present key, which the changes would leave with several rows.
 	clash(c *changes, first bool) error
 }
@@ -123,6 +125,9 @@ func (d *derived) clashes(c *changes, first bool) bool {
 
 // several reports whether the changes would leave their present key with several rows.
 func several(k uniqueKernel, c *changes, first bool) bool {
+	if k.repeats(c.key) {
+		return false
+	}
 	var more int64
 	for c.next() {
 		more += c.n

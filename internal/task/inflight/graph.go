@@ -24,6 +24,7 @@ type Graph struct {
 	steps     map[*topology.Operator][]string
 	tasks     map[string]int // by step
 	assigners []string       // the steps that assign event time
+	mirroring []string       // the steps that tell a mirror its rows
 
 	passing map[string]*operator.Step // the steps that change no value, by name
 }
@@ -38,6 +39,9 @@ func (g *Graph) Add(op *topology.Operator, outline []savepoint.Declared, typed *
 	for _, s := range outline {
 		if steps = append(steps, s.Name); s.Settings.Kind == meaning.AssignTime {
 			g.assigners = append(g.assigners, s.Name)
+		}
+		if Mirrors(s) {
+			g.mirroring = append(g.mirroring, s.Name)
 		}
 	}
 	g.steps[op] = steps
@@ -67,6 +71,11 @@ func (g *Graph) Add(op *topology.Operator, outline []savepoint.Declared, typed *
 			l.From = sender[len(sender)-1]
 		}
 	}
+}
+
+// Mirrors reports whether a step tells a mirror its rows.
+func Mirrors(s savepoint.Declared) bool {
+	return s.Settings.Kind == meaning.TableOutput && s.Settings.Cache
 }
 
 // chosen reports whether the sender's code picks the task of each tuple, so that nobody else can.

@@ -101,6 +101,9 @@ func (r *routing) take(f savepoint.Flight, l *Link) {
 	case slices.Contains(r.choices.Drop, drop):
 		r.note(f.To, savepoint.Dropped, "%s", count)
 		f.Tuples = 0 // its watermarks still count
+	case r.sendsAnew(f.From):
+		r.note(f.To, savepoint.Kept, "%s: they are needless, since the mirror gets all rows anew", count)
+		f.Tuples = 0
 	case l == nil && r.rollsBack(&f):
 		r.note(f.To, savepoint.Warning, "%s: the last upgrade has added the step, "+
 			"so they pass it by like all input after this rollback", count)
@@ -126,6 +129,11 @@ func (r *routing) take(f savepoint.Flight, l *Link) {
 	r.routes[i].Unsure = r.routes[i].Unsure || r.unsure(&f)
 	r.routes[i].Pins = r.routes[i].Pins || f.Tuples > 0 && r.pins(&f, l)
 	r.routes[i].Flights, r.routes[i].tuples = append(r.routes[i].Flights, f), r.routes[i].tuples+f.Tuples
+}
+
+// sendsAnew reports whether a step will send its mirror the whole table, because it has lost its rows.
+func (r *routing) sendsAnew(step string) bool {
+	return slices.Contains(r.mirroring, r.now(step)) && slices.Contains(r.choices.Drop, step)
 }
 
 // rollsBack reports whether the last upgrade has added the whole branch of a flight, and the next plan has
