@@ -23,8 +23,8 @@ INSERT INTO shops SELECT i, i %% 1000 FROM generate_series(10000, %[1]d / 10 - 1
 INSERT INTO orders SELECT i, i %% (%[1]d / 10), 100 + i %% 901, 'delivered', now() - i * interval '1 second'
 	FROM generate_series(1, %[1]d - 1) i`
 
-// A sale is an order with its region.
-type sale struct {
+// A placedOrder is an order with its region.
+type placedOrder struct {
 	ID, Region, Cents int64
 	Status            string
 	Placed            time.Time
@@ -35,11 +35,11 @@ func mirrorSales(db *postgres.Database, to postgres.Config, parallel int) {
 	orders, shops := postgres.Table[wideOrder](db, "orders").Parallel(parallel), postgres.Table[shop](db, "shops")
 	shopOf, id := func(o wideOrder) int64 { return o.Shop }, func(s shop) int64 { return s.ID }
 	pairs := table.Join(orders, shops, shopOf, id).Inner("pairs")
-	sales := table.Map(pairs, "sales", func(p table.Pair[wideOrder, shop]) sale {
-		return sale{p.Left.ID, p.Right.Region, p.Left.Cents, p.Left.Status, p.Left.Placed}
+	sales := table.Map(pairs, "sales", func(p table.Pair[wideOrder, shop]) placedOrder {
+		return placedOrder{p.Left.ID, p.Right.Region, p.Left.Cents, p.Left.Status, p.Left.Placed}
 	})
 	to.Table, to.Key = "sales", []string{"id"}
-	table.To(sales, "out", postgres.Mirror[sale](to))
+	table.To(sales, "out", postgres.Mirror[placedOrder](to))
 }
 
 // hasSales waits until the target has the first order as it is now. It commits whole rounds.

@@ -90,7 +90,7 @@ func (h *held) close(round int64, c *changes) {
 	c.rewind()
 }
 
-// merge adds all runs of a round up to its run 0.
+// merge adds all runs of a round up to its run 0, and frees them.
 func (h *held) merge(round, runs int64) {
 	var all []*bag.Cursor // the one with the first item is last
 	put := func(c *bag.Cursor) {
@@ -115,6 +115,9 @@ func (h *held) merge(round, runs int64) {
 		if weight != 0 {
 			h.bags.Add(h.of(round, 0), item, weight)
 		}
+	}
+	for run := range runs {
+		h.bags.Clear(h.of(round, run+1))
 	}
 }
 

@@ -25,7 +25,7 @@ func views() *topology.Plan {
 	table.Changes(table.Join(a, b, same, same).Inner("left"), "left-changes")
 	table.Changes(table.Join(c, b, same, same).Inner("right"), "right-changes")
 	changes := table.Changes(base("d"), "counted")
-	stream.Count(stream.KeyBy(changes, func(c table.Change[int64]) int64 { return c.Row }), "count")
+	stream.Aggregate(stream.KeyBy(changes, func(c table.Change[int64]) int64 { return c.Row }), "count", func(n *int, _ table.Change[int64]) { *n++ })
 	return must.Get(top.Builder().Build())
 }
 
@@ -64,7 +64,7 @@ func TestChangeRousesAllThatItsStepWaitsFor(t *testing.T) {
 
 func TestPlanWithoutTablesHasNoDemand(t *testing.T) {
 	top := stream.New("stream")
-	stream.Count(stream.KeyBy(stream.From(top, "in", stream.Slice[int64](1)), same), "count")
+	stream.Aggregate(stream.KeyBy(stream.From(top, "in", stream.Slice[int64](1)), same), "count", func(n *int, _ int64) { *n++ })
 	if demand.Of(must.Get(top.Builder().Build())) != nil {
 		t.Error("it has one")
 	}

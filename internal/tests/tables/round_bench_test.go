@@ -97,7 +97,8 @@ func (only) List(context.Context, connect.Known[connect.Offset]) (connect.Listin
 	return connect.Listing[connect.Offset]{Partitions: []connect.Partition[connect.Offset]{{Name: "edits"}}}, nil
 }
 
-func (o only) Open(context.Context, string, connect.Offset) (connect.Reader[edit, connect.Offset], error) {
+func (o only) Open(_ context.Context, _ string, at connect.Offset) (connect.Reader[edit, connect.Offset], error) {
+	o.reader.at = at
 	return o.reader, nil
 }
 
