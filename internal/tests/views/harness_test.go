@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -17,6 +18,7 @@ import (
 	"github.com/askback/askback/connect/postgres"
 	"github.com/askback/askback/faults"
 	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/nightly"
 	"github.com/askback/askback/internal/testkit/pgtest"
 	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/stream"
@@ -58,19 +60,34 @@ func TestViewsEqualPostgreSQL(t *testing.T) {
 	w.agrees("in the empty shop")
 	w.exec(fmt.Sprintf("CALL fill(%d)", r.Int32()))
 	w.agrees("after the fill")
-	for i := range 3 {
-		for range 4 {
-			w.exec(fmt.Sprintf("CALL changes(%d, 25)", r.Int32()))
-			w.killTask(r)
-		}
+	for i := range nightly.Seeds(40, 400) {
+		w.changeAndKill(r)
 		w.agrees(fmt.Sprint("after the changes and kills of turn ", i))
 	}
+	w.changeAndKill(r)
 	w.stop()
 	w.exec(fmt.Sprintf("CALL changes(%d, 50)", r.Int32()))
 	w.start()
 	w.agrees("after a new start")
+
+	w.exec("UPDATE customers SET country = 'IS', referred_by = NULL WHERE id = (SELECT min(id) FROM customers)")
+	w.agrees("with a NULL in the list of NOT IN")
+	w.exec(`UPDATE customers SET email = ' Twin@a.example', country = CASE WHEN referred_by > 0 THEN 'IS' END
+		WHERE country = 'IS' OR id % 5 = 0`)
+	w.exec("UPDATE stock SET quantity = 0 WHERE product_id % 3 = 0")
+	w.agrees("without that NULL")
+	w.seesWrongRows()
 	w.exec("DELETE FROM orders")
 	w.agrees("without orders")
+}
+
+func TestEachFileHasItsView(t *testing.T) {
+	for _, file := range must.Get(filepath.Glob("testdata/[0-9]*.sql")) {
+		_, name, _ := strings.Cut(strings.TrimSuffix(filepath.Base(file), ".sql"), "_")
+		if !slices.ContainsFunc(views, func(v view) bool { return v.name == name }) {
+			t.Errorf("%s is not written in Go", file)
+		}
+	}
 }
 
 // A world is the shop's database, and the job that keeps some of its views.
@@ -148,10 +165,36 @@ func (w *world) start() {
 	}
 }
 
-func (w *world) killTask(r *rand.Rand) {
+// changeAndKill commits 200 transactions, and kills tasks while the job is busy with them.
+func (w *world) changeAndKill(r *rand.Rand) {
 	operators := w.control.Plan().Operators
-	tasks := operators[r.IntN(len(operators))].Tasks
-	w.control.Kill(tasks[r.IntN(len(tasks))].Alias)
+	killed := 0
+	for range 20 {
+		w.exec(fmt.Sprintf("CALL changes(%d, 10)", r.Int32()))
+		for range 2 {
+			tasks := operators[r.IntN(len(operators))].Tasks
+			if w.control.Kill(tasks[r.IntN(len(tasks))].Alias) {
+				killed++
+			}
+		}
+	}
+	if killed == 0 {
+		w.Fatalf("no task was there to kill: %v", context.Cause(w.ended))
+	}
+}
+
+// seesWrongRows checks the test itself: each view has rows, and the comparison notices when a mirror lacks one.
+func (w *world) seesWrongRows() {
+	tx := must.Get(w.db.Begin())
+	defer func() { must.Do(w, tx.Rollback()) }()
+	for _, v := range w.views {
+		_, err := tx.Exec(fmt.Sprintf("DELETE FROM got.%[1]s WHERE ctid = (SELECT min(ctid) FROM got.%[1]s)", v.name))
+		must.Do(w, err)
+		differences := w.differences(tx, v.name)
+		if len(differences) != 1 {
+			w.Errorf("without one row, %s differs by %q", v.name, differences)
+		}
+	}
 }
 
 // agrees waits until each mirror has the rows of its view.
@@ -162,7 +205,7 @@ func (w *world) agrees(when string) {
 	suite.Eventually(200*time.Millisecond, func() bool {
 		differences = nil
 		for _, v := range w.views {
-			differences = append(differences, w.differences(v.name)...)
+			differences = append(differences, w.differences(w.db, v.name)...)
 		}
 		return len(differences) == 0 || w.ended.Err() != nil
 	})
@@ -175,9 +218,14 @@ func (w *world) agrees(when string) {
 	w.Logf("equal %s, in %v", when, time.Since(began).Round(time.Millisecond))
 }
 
+// A querier is a database or a transaction.
+type querier interface {
+	Query(string, ...any) (*sql.Rows, error)
+}
+
 // differences returns some rows in which a mirror differs from its view. It compares texts, so scales count too.
-func (w *world) differences(name string) (lines []string) {
-	rows, err := w.db.Query(fmt.Sprintf(`
+func (w *world) differences(in querier, name string) (lines []string) {
+	rows, err := in.Query(fmt.Sprintf(`
 		WITH want AS (SELECT ROW(%[2]s)::text AS r FROM public.%[1]s),
 			got AS (SELECT ROW(%[2]s)::text AS r FROM got.%[1]s)
 		(SELECT '%[1]s lacks ' || r FROM (TABLE want EXCEPT ALL TABLE got) d ORDER BY 1 LIMIT 3) UNION ALL

@@ -23,6 +23,8 @@ func whole[T any](T) bool { return true }
 
 func dayOf(t time.Time) time.Time { return t.UTC().Truncate(24 * time.Hour) }
 
+func monthOf(t time.Time) time.Time { return dayOf(t).AddDate(0, 0, 1-t.UTC().Day()) }
+
 type LatestOrder struct {
 	CustomerID *int64
 	OrderID    int64
@@ -53,9 +55,8 @@ type Growth struct {
 func monthlyGrowth(s shop) table.Table[Growth] {
 	type month = stream.Entry[time.Time, decimal.Decimal]
 	kept := table.Filter(s.orders, "growth-kept", Order.stands)
-	months := table.Group(kept, "growth-months", func(o Order) time.Time {
-		return dayOf(o.PlacedAt).AddDate(0, 0, 1-o.PlacedAt.UTC().Day())
-	}, table.Sum(Order.total))
+	months := table.Group(kept, "growth-months", func(o Order) time.Time { return monthOf(o.PlacedAt) },
+		table.Sum(Order.total))
 	return table.Over(months, "growth", whole, func(m month) time.Time { return m.Key },
 		func(months []month, out func(Growth)) {
 			var last Growth
@@ -155,15 +156,12 @@ func typicalOrder(s shop) table.Table[Typical] {
 
 // deviation is round(stddev(total), 2).
 func deviation(orders []Order) *decimal.Decimal {
-	n := len(orders)
-	if n < 2 {
-		return nil
-	}
-	var sum, squares decimal.Decimal
+	m := moments{N: int64(len(orders))}
 	for _, o := range orders {
-		sum, squares = sum.Add(o.Total), squares.Add(o.Total.Mul(o.Total))
+		m.Sum = m.Sum.Add(o.Total)
+		m.Squares = m.Squares.Add(o.Total.Mul(o.Total))
 	}
-	return new(squares.Mul(decimal.FromInt(n)).Sub(sum.Mul(sum)).Div(decimal.FromInt(n * (n - 1))).Sqrt().Round(2))
+	return m.deviation()
 }
 
 type ChartDay struct {

@@ -18,6 +18,13 @@ type (
 		Email      *string
 		Country    *string
 		Newsletter *bool
+		ReferredBy *int64
+		CreatedAt  time.Time
+	}
+	Category struct {
+		ID       int64
+		ParentID *int64
+		Name     string
 	}
 	Product struct {
 		ID         int64
@@ -93,32 +100,35 @@ type (
 
 // A shop has the tables that views read.
 type shop struct {
-	job       *stream.Topology
-	customers table.Table[Customer]
-	products  table.Table[Product]
-	stock     table.Table[Stock]
-	orders    table.Table[Order]
-	items     table.Table[Item]
-	payments  table.Table[Payment]
-	shipments table.Table[Shipment]
-	reviews   table.Table[Review]
-	campaigns table.Table[Campaign]
-	calendar  table.Table[Calendar]
+	job        *stream.Topology
+	customers  table.Table[Customer]
+	categories table.Table[Category]
+	products   table.Table[Product]
+	stock      table.Table[Stock]
+	orders     table.Table[Order]
+	items      table.Table[Item]
+	payments   table.Table[Payment]
+	shipments  table.Table[Shipment]
+	reviews    table.Table[Review]
+	campaigns  table.Table[Campaign]
+	calendar   table.Table[Calendar]
 }
 
-const published = `customers, products, stock, orders, order_items, payments, shipments, reviews, campaigns, calendar`
+const published = `customers, categories, products, stock, orders, order_items, payments, shipments, reviews,
+	campaigns, calendar`
 
 func shopOf(db *postgres.Database) shop {
 	return shop{
-		customers: postgres.Table[Customer](db, "customers"),
-		products:  postgres.Table[Product](db, "products"),
-		stock:     postgres.Table[Stock](db, "stock"),
-		orders:    postgres.Table[Order](db, "orders").Parallel(2),
-		items:     postgres.Table[Item](db, "order_items"),
-		payments:  postgres.Table[Payment](db, "payments"),
-		shipments: postgres.Table[Shipment](db, "shipments"),
-		reviews:   postgres.Table[Review](db, "reviews"),
-		campaigns: postgres.Table[Campaign](db, "campaigns"),
-		calendar:  postgres.Table[Calendar](db, "calendar"),
+		customers:  postgres.Table[Customer](db, "customers"),
+		categories: postgres.Table[Category](db, "categories"),
+		products:   postgres.Table[Product](db, "products"),
+		stock:      postgres.Table[Stock](db, "stock"),
+		orders:     postgres.Table[Order](db, "orders").Parallel(2),
+		items:      postgres.Table[Item](db, "order_items"),
+		payments:   postgres.Table[Payment](db, "payments"),
+		shipments:  postgres.Table[Shipment](db, "shipments"),
+		reviews:    postgres.Table[Review](db, "reviews"),
+		campaigns:  postgres.Table[Campaign](db, "campaigns"),
+		calendar:   postgres.Table[Calendar](db, "calendar"),
 	}
 }
