@@ -26,6 +26,9 @@
 // away by computing it again, so a function that gives another result leaves a wrong row behind. A
 // step fails when it is to take away a row that it does not have.
 //
+// A function that panics makes its row a bad one, and so does a sum that overflows. The job goes on,
+// and the results that depend on the row stay at their last good round until it is corrected.
+//
 // Functions may change between deploys. Derived tables are then computed anew from the base tables,
 // and outputs emit the differences.
 package table

@@ -37,7 +37,8 @@ func (a Aggregation[T, V]) Into(to *V) Field[T] {
 
 // Aggregate is Group with several aggregations, whose rows are one flat struct. Key returns such a row with only the
 // fields to group by, and fields tells which aggregations fill the others; see Fill. The fields of R have the types of
-// keys. For results of other types, use Group with Fill.
+// keys. For results of other types, use Group with Fill. Times and decimals to group by are compared by their value,
+// and keep their zone and scale.
 //
 //	type Sales struct {
 //		Region string
@@ -56,8 +57,8 @@ func Aggregate[T, R any](in Table[T], name string, key func(T) R, fields func(*R
 	g := relation.Group{Name: name, Key: operator.KeyBy(key), Results: typesOf[R]()}
 	g.Cells = func() (cells []relation.Cell, _ func(row, key operator.Ref)) {
 		fill := filler(&cells, fields)
-		scaled := relation.ScaledKey(&cells, operator.TypeOf[R](), valueOf(key))
-		return cells, func(row, key operator.Ref) { *operator.As[R](row) = fill(*operator.As[R](scaled(key))) }
+		whole := relation.WholeKey(&cells, operator.TypeOf[R](), valueOf(key), true)
+		return cells, func(row, key operator.Ref) { *operator.As[R](row) = fill(*operator.As[R](whole(key))) }
 	}
 	return Table[R]{handle: in.group(g, key != nil && fields != nil)}
 }

@@ -22,16 +22,16 @@ type Aggregation[T, V any] struct {
 }
 
 // Group returns the table with one row for each key that has rows; see stream.KeyBy for the types
-// of keys. A group without rows disappears. See also Aggregate and Total.
+// of keys. A time in a result's key is in UTC. A group without rows disappears. See also Aggregate and Total.
 //
 //	sums := table.Group(sales, "sums", region, table.Sum(cents))
 func Group[K, T, V any](in Table[T], name string, key func(T) K, a Aggregation[T, V]) Table[stream.Entry[K, V]] {
 	g := relation.Group{Name: name, Key: operator.KeyBy(key), Results: typesOf[stream.Entry[K, V]](), Entries: true}
 	g.Cells = func() (cells []relation.Cell, _ func(row, key operator.Ref)) {
 		result := a.cells(&cells)
-		scaled := relation.ScaledKey(&cells, operator.TypeOf[K](), valueOf(key))
+		whole := relation.WholeKey(&cells, operator.TypeOf[K](), valueOf(key), false)
 		return cells, func(row, key operator.Ref) {
-			entry := stream.Entry[K, V]{Key: *operator.As[K](scaled(key)), Value: result()}
+			entry := stream.Entry[K, V]{Key: *operator.As[K](whole(key)), Value: result()}
 			*operator.As[stream.Entry[K, V]](row) = entry
 		}
 	}
@@ -109,8 +109,8 @@ func CountDistinct[T, V any](of func(T) V) Aggregation[T, int64] {
 }
 
 // Sum adds up integers, floats or values of decimal.Decimal, which may be NULL. The sum is exact: that of floats is
-// rounded once, that of decimals has the greatest of their scales, and that of integers
-// fails the job if it does not fit into their type.
+// rounded once, that of decimals has the greatest of their scales, and none wraps around. A sum that does not fit its
+// type is a bad row: results stay at their last good round until it fits again.
 func Sum[T, N any](of func(T) N) Aggregation[T, N] {
 	return aggregation[N](relation.Sum, of)
 }
@@ -156,7 +156,8 @@ func Nullable[T, V any](a Aggregation[T, V]) Aggregation[T, *V] {
 
 func isFilled(c relation.Cell) bool { return *c.Filled }
 
-// Then changes a result by a deterministic function, such as one that rounds it.
+// Then changes a result by a deterministic function, such as one that rounds it. If f panics, results stay at their
+// last good round until the group is corrected.
 func Then[T, A, V any](a Aggregation[T, A], f func(A) V) Aggregation[T, V] {
 	if a.cells == nil || f == nil {
 		return Aggregation[T, V]{}

@@ -134,7 +134,9 @@ func (o *outlet) put(key []byte, v Ref, notes ...int64) {
 func (o *outlet) row(r Row) {
 	o.home = o.homeOf(r)
 	key, v := o.Split(r, o.notes)
-	o.put(key, v, o.notes...)
+	if v != nil || o.values == nil {
+		o.put(key, v, o.notes...)
+	}
 }
 
 // all yields all entries.

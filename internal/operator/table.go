@@ -48,6 +48,7 @@ type Table struct {
 	Rows *keyed.Map
 	// Split returns the key and the value of a row's entry, and sets its notes. It is also called in the midst of the
 	// step's work, as the row is deleted. If a note changes and the row does not, the step calls Rows.Revise.
+	// A table that is only shown may return nil for the value: the row then has no entry.
 	Split func(r Row, notes []int64) (key []byte, v Ref)
 	// Find yields the rows of a key, and for those that are not there rows without a value. If it is nil, all are looked at.
 	Find func(key []byte, yield func(Row))

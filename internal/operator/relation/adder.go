@@ -37,19 +37,23 @@ func checkSum(f Function, values reflect.Type) error {
 }
 
 // termOf returns the function that appends a number for an adder: the text of a decimal, or else the bits.
-func termOf(f Function, values reflect.Type) func(dst []byte, number operator.Ref) []byte {
+func termOf(f Function, values reflect.Type) func(dst []byte, number operator.Ref) ([]byte, error) {
 	t := nullOf(values).of
 	if t == decimalType {
-		return func(dst []byte, v operator.Ref) []byte { return appendDecimal(dst, *operator.As[decimal.Decimal](v)) }
+		return func(dst []byte, v operator.Ref) ([]byte, error) {
+			return appendTerm(dst, *operator.As[decimal.Decimal](v))
+		}
 	}
 	bits := numberAt(t)
 	switch {
 	case f != Avg:
-		return func(dst []byte, v operator.Ref) []byte { return binary.AppendVarint(dst, int64(bits(v))) }
+		return func(dst []byte, v operator.Ref) ([]byte, error) { return binary.AppendVarint(dst, int64(bits(v))), nil }
 	case kindOf(t) == unsigned:
-		return func(dst []byte, v operator.Ref) []byte { return appendDecimal(dst, decimal.FromInt(bits(v))) }
+		return func(dst []byte, v operator.Ref) ([]byte, error) { return appendTerm(dst, decimal.FromInt(bits(v))) }
 	}
-	return func(dst []byte, v operator.Ref) []byte { return appendDecimal(dst, decimal.FromInt(int64(bits(v)))) }
+	return func(dst []byte, v operator.Ref) ([]byte, error) {
+		return appendTerm(dst, decimal.FromInt(int64(bits(v))))
+	}
 }
 
 func adderOf(c Cell) adder {

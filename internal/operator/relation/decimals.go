@@ -3,6 +3,7 @@ package relation
 import (
 	"bytes"
 	"encoding/binary"
+	"fmt"
 	"reflect"
 	"slices"
 
@@ -85,6 +86,22 @@ func (s *decimalSum) read(r *reader) {
 		s.scales = append(s.scales, scaleCount{r.number(), r.number()})
 	}
 	s.total = readDecimal(r)
+}
+
+// termDigits bounds the digits that a term has before its point. A decimal may have 72 more, so no sum of terms
+// overflows, in whatever order they come and go.
+const termDigits = 131000
+
+var errTerm = fmt.Errorf("a decimal of more than %d digits before the point is too large for a sum", termDigits)
+
+// appendTerm is appendDecimal for a value that is to be added.
+func appendTerm(dst []byte, d decimal.Decimal) ([]byte, error) {
+	from := len(dst)
+	dst = appendDecimal(dst, d)
+	if len(dst)-from > termDigits && d.Abs().Cmp(decimal.New(1, -termDigits)) >= 0 {
+		return dst, errTerm
+	}
+	return dst, nil
 }
 
 // appendDecimal appends the text of a decimal after its length.

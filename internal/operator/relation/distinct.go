@@ -9,7 +9,7 @@ import (
 //
 // The key is the encoding of the row with its decimals trimmed, since SQL does not tell 1.5 from 1.50.
 func distinctRows(t *operator.Type) Itemizer {
-	rows, decimals, trimmed := newCoder(t), decimalsOf(t.Type, nil), t.Make()
+	rows, decimals, trimmed := newCoder(t), partsOf(decimalType, t.Type, nil), t.Make()
 	return func(key, data []byte, row operator.Ref) (_, _ []byte, err error) {
 		data, err = rows.appendTail(data, row)
 		if err != nil {
@@ -21,8 +21,13 @@ func distinctRows(t *operator.Type) Itemizer {
 		if err := rows.decode(tail(data), trimmed); err != nil { // a copy that shares no pointer with the row
 			return key, data, err
 		}
-		decimals(trimmed, func(d *decimal.Decimal) { *d = d.Trim() })
+		decimals(trimmed, trim)
 		key, err = rows.append(key, trimmed)
 		return key, data, err
 	}
+}
+
+func trim(part operator.Ref) {
+	d := operator.As[decimal.Decimal](part)
+	*d = d.Trim()
 }

@@ -39,11 +39,18 @@ func newFault(why error, step string, parts ...[]byte) *Fault {
 
 // faultAt returns that of a step whose function has failed at a row.
 func faultAt(step string, t *operator.Type, row operator.Ref, why error) *Fault {
-	var encoded []byte // without an encoding, the faults of a step count as one
+	encoded, summary := describe(t, row)
+	return newFault(&bolt.TupleError{Step: step, Tuple: summary, Err: why}, step, encoded)
+}
+
+// describe returns the encoding of a row and its summary. Without an encoding, the faults of a step count as one.
+func describe(t *operator.Type, row operator.Ref) (encoded []byte, summary string) {
+	defer func() { _ = recover() }() // the fault may be that a method of the row panics
+	summary = "of type " + t.String()
 	if form, err := codec.Exact(t.Type); err == nil {
 		encoded, _ = (&coder{Type: t, form: form}).append(nil, row)
 	}
-	return newFault(&bolt.TupleError{Step: step, Tuple: t.Summary(row), Err: why}, step, encoded)
+	return encoded, t.Summary(row)
 }
 
 // caught turns a panic of a user's function into an error. It must be deferred. Under rules

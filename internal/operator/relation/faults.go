@@ -14,6 +14,11 @@ type faults struct {
 	item []byte
 }
 
+// faultFrom reads an ID and a text.
+func faultFrom(item []byte) *Fault {
+	return &Fault{ID: [faultID]byte(item), Text: string(item[faultID:])}
+}
+
 // add adds to the weight of an ID, and returns by how much the number of items has changed.
 func (f *faults) add(name, id, text []byte, n int64) (more int64) {
 	f.at.Seek(f.bags, name, id)
@@ -43,7 +48,7 @@ func (f *faults) all(name []byte) func(yield func(*Fault, int64) bool) {
 	return func(yield func(*Fault, int64) bool) {
 		var c bag.Cursor
 		for c.First(f.bags, name); c.Valid(); c.Next() {
-			if !yield(&Fault{ID: [faultID]byte(c.Item), Text: string(c.Item[faultID:])}, c.Weight) {
+			if !yield(faultFrom(c.Item), c.Weight) {
 				return
 			}
 		}

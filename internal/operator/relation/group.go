@@ -1,7 +1,6 @@
 package relation
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/binary"
 	"errors"
@@ -72,7 +71,7 @@ func (c Cell) measure() func(dst []byte, v operator.Ref) ([]byte, error) {
 	switch c.Function {
 	case Sum, Mean, Avg:
 		term, null := termOf(c.Function, c.Type.Type), nullOf(c.Type.Type)
-		return func(dst []byte, v operator.Ref) ([]byte, error) { return term(dst, null.value(v)), nil }
+		return func(dst []byte, v operator.Ref) ([]byte, error) { return term(dst, null.value(v)) }
 	case Min, Max:
 		order, _ := OrderOf(c.Type.Type, c.Function == Max)
 		values := newCoder(c.Type)
@@ -139,10 +138,11 @@ func (g Group) Itemizer() Itemizer {
 	}
 }
 
-// A grouping is one task of a Group. The state of a key is bytes: its number of rows, the row that
+// A grouping is one task of a Group. The state of a key is bytes: its number of rows, the outcome that
 // was emitted, and each cell.
 type grouping struct {
 	Group
+	step   *derived
 	x      operator.Host
 	out    outlet
 	groups *state.Map[string, []byte]
@@ -151,9 +151,10 @@ type grouping struct {
 	result func(row, key operator.Ref)
 	key    operator.Ref
 
-	was, is, name []byte
-	rest          reader // of the state that is being loaded
-	first         bag.Cursor
+	was, is outcome
+	name    []byte
+	rest    reader // of the state that is being loaded
+	first   bag.Cursor
 }
 
 // A cell is a Cell with its state for the present key.
@@ -177,7 +178,8 @@ func (g Group) Part(x operator.Host) *operator.Part {
 			s.cells[i].values = newCoder(c.Type)
 		}
 	}
-	return (&derived{name: g.Name, x: x, kernel: s}).part(1)
+	s.step = &derived{name: g.Name, x: x, kernel: s}
+	return s.step.part(1)
 }
 
 func (s *grouping) open(ctx bolt.Context) error {
@@ -190,7 +192,7 @@ func (s *grouping) open(ctx bolt.Context) error {
 	return errors.Join(err1, err2)
 }
 
-// view shows the result of each key: the second field of an entry, or else the row.
+// view shows the result of each key: the second field of an entry, or else the row. A key with a fault has none.
 func (s *grouping) view() operator.Table {
 	t, row := operator.ByKey("results", s.groups), s.Results.Row.Make()
 	value := reflect.StructField{Type: s.Results.Row.Type}
@@ -201,7 +203,12 @@ func (s *grouping) view() operator.Table {
 	t.Split = func(of operator.Row, _ []int64) ([]byte, operator.Ref) {
 		r := reader(*operator.As[[]byte](operator.Ref(of.Value)))
 		r.number()
-		_ = s.out.decode(r.take(r.number()), row) // the step has encoded it
+		var shown outcome
+		shown.read(&r)
+		if shown.failed {
+			return of.Key(), nil
+		}
+		_ = s.out.decode(shown.bytes, row) // the step has encoded it
 		return of.Key(), operator.Field(row, value.Offset)
 	}
 	return t
@@ -248,7 +255,7 @@ func (s *grouping) load(key []byte) (rows int64) {
 	stored, _ := s.groups.Peek(key)
 	s.rest = stored
 	rows = s.rest.number()
-	s.was = append(s.was[:0], s.rest.take(s.rest.number())...)
+	s.was.read(&s.rest)
 	for i := range s.cells {
 		c := &s.cells[i]
 		c.n = s.rest.number()
@@ -260,22 +267,30 @@ func (s *grouping) load(key []byte) (rows int64) {
 }
 
 // replace stores the state of the key that is loaded, and emits how its row has changed.
-func (s *grouping) replace(key []byte, rows, round int64) (err error) {
-	if s.is = s.is[:0]; rows == 0 && !s.Total {
+func (s *grouping) replace(key []byte, rows, round int64) error {
+	s.is = outcome{bytes: s.is.bytes[:0]}
+	if rows == 0 && !s.Total {
 		s.groups.Delete(operator.View(key))
-	} else if err = s.store(key, rows); err != nil {
+	} else if err := s.store(key, rows); err != nil {
 		return err
 	}
-	if bytes.Equal(s.was, s.is) {
+	if s.was.equals(s.is) {
 		return nil
 	}
-	if len(s.was) > 0 {
-		err = s.out.emitBytes(s.was, -1, round)
+	if err := s.emit(s.was, -1, round); err != nil {
+		return err
 	}
-	if len(s.is) > 0 && err == nil {
-		err = s.out.emitBytes(s.is, 1, round)
+	return s.emit(s.is, 1, round)
+}
+
+func (s *grouping) emit(o outcome, n, round int64) error {
+	switch {
+	case o.failed:
+		s.step.fault(faultFrom(o.bytes), n, round)
+	case len(o.bytes) > 0:
+		return s.out.emitBytes(o.bytes, n, round)
 	}
-	return err
+	return nil
 }
 
 func (c *cell) empty() bool { return c.n == 0 && (c.sum == nil || c.sum.isZero()) }
@@ -309,8 +324,9 @@ func (s *grouping) add(c *changes) bool {
 	return true
 }
 
-// compute sets the row of a key from its cells. Here a sum may overflow, and the user's functions of results run.
+// compute encodes the row of a key from its cells. Here a sum may overflow, and the user's functions of results run.
 func (s *grouping) compute(key []byte) (err error) {
+	defer caught(s.x, &err)
 	for i := 0; i < len(s.cells) && err == nil; i++ {
 		c := &s.cells[i]
 		*c.Filled = c.n > 0
@@ -319,6 +335,9 @@ func (s *grouping) compute(key []byte) (err error) {
 			*operator.As[int64](c.Result) = c.n
 		case Sum, Mean, Avg:
 			err = c.sum.setResult(c.n)
+			if err == errInfinite && !s.x.Rules().KeepsBadRows() { // release 0.3 has emitted the infinity
+				err = nil
+			}
 		default:
 			if s.first.First(s.bags, tagged(&s.name, key, byte(i))); s.first.Valid() {
 				err = c.values.decode(tail(s.first.Item), c.Result)
@@ -327,22 +346,37 @@ func (s *grouping) compute(key []byte) (err error) {
 			}
 		}
 	}
-	if err == nil {
-		s.result(s.out.row, s.key)
+	if err != nil {
+		return err
 	}
+	s.result(s.out.row, s.key)
+	s.is.bytes, err = s.out.append(s.is.bytes, s.out.row)
 	return err
 }
 
-// store computes the row of a key, and stores its state.
-func (s *grouping) store(key []byte, rows int64) (err error) {
-	if err = s.compute(key); err != nil {
-		return err
+// faultOf returns the fault that stands for the row of the present key.
+func (s *grouping) faultOf(key []byte, why error) *Fault {
+	if s.Total {
+		return newFault(fmt.Errorf("step %q: %w", s.Name, why), s.Name)
 	}
-	if s.is, err = s.out.append(s.is, s.out.row); err != nil {
-		return err
+	return newFault(&bolt.TupleError{
+		Step:  s.Name,
+		Tuple: operator.TypeFor(s.Key.Type).Summary(s.key),
+		Err:   fmt.Errorf("in the group of this key: %w", why),
+	}, s.Name, key)
+}
+
+// store computes the outcome of a key, and stores its state.
+func (s *grouping) store(key []byte, rows int64) error {
+	why := s.compute(key)
+	if why != nil && !s.x.Rules().KeepsBadRows() {
+		return why
+	}
+	if why != nil {
+		s.is.fail(s.faultOf(key, why))
 	}
 	to := s.groups.At(key)
-	*to = append(binary.AppendVarint(binary.AppendVarint((*to)[:0], rows), int64(len(s.is))), s.is...)
+	*to = s.is.append(binary.AppendVarint((*to)[:0], rows))
 	for i := range s.cells {
 		if *to = binary.AppendVarint(*to, s.cells[i].n); s.cells[i].sum != nil {
 			*to = s.cells[i].sum.append(*to)

@@ -2,6 +2,7 @@ package relation
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"math"
 	"math/big"
@@ -86,7 +87,9 @@ func (s *sum) quotient(kind numberKind, n int64, precision uint) float64 {
 	return f
 }
 
-// store sets a number to the sum. It fails if an integer cannot hold it.
+var errInfinite = errors.New("the sum of finite floats is too large for their type: take float64 or decimal.Decimal")
+
+// store sets a number to the sum. It fails if the type cannot hold it; a float is then infinite.
 func (s *sum) store(to reflect.Value) error {
 	switch {
 	case to.Kind() == reflect.Float32:
@@ -98,7 +101,10 @@ func (s *sum) store(to reflect.Value) error {
 	case to.CanUint() && s.total.IsUint64() && !to.OverflowUint(s.total.Uint64()):
 		to.SetUint(s.total.Uint64())
 	default:
-		return fmt.Errorf("the sum %v does not fit into %v: take a type that holds it, such as float64", &s.total, to.Type())
+		return fmt.Errorf("the sum does not fit into %v: take a type that holds it, such as decimal.Decimal", to.Type())
+	}
+	if to.CanFloat() && math.IsInf(to.Float(), 0) && s.special == [3]int64{} {
+		return errInfinite
 	}
 	return nil
 }

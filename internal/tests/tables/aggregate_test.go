@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/askback/askback"
 	"github.com/askback/askback/decimal"
@@ -137,6 +138,22 @@ func TestEqualDecimalsAreOneGroupThatKeepsAScale(t *testing.T) {
 	c.shows("{Price:0.10,N:2} {Price:20.00,N:1} {Price:null,N:1}",
 		pricedAt(1, "0.1"), pricedAt(2, "0.10"), pricedAt(3, "20.00"), article{ID: 4})
 	c.shows("{Price:0.1,N:1} {Price:null,N:1}", article{ID: -2}, article{ID: -3})
+}
+
+// In UTC, the midnight of another zone is on another day.
+func TestAggregateKeepsTheZoneOfItsKey(t *testing.T) {
+	type day struct {
+		Day time.Time
+		N   int64
+	}
+	midnight := time.Date(2024, 3, 2, 0, 0, 0, 0, time.FixedZone("", 3600))
+	c := catalogueOf(t, func(articles table.Table[article]) table.Table[day] {
+		key := func(a article) day { return day{Day: [2]time.Time{midnight, midnight.UTC()}[a.ID%2]} }
+		return table.Aggregate(articles, "days", key,
+			func(r *day) table.Fields[article] { return table.Fields[article]{table.Count[article]().Into(&r.N)} })
+	})
+	c.shows("{Day:2024-03-02T00:00:00+01:00,N:2}", article{ID: 1}, article{ID: 2})
+	c.shows("{Day:2024-03-01T23:00:00Z,N:1}", article{ID: -2})
 }
 
 func TestEqualDecimalsJoinAndRankByValue(t *testing.T) {
