@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/askback/askback/decimal"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/stream/streamtest"
 	"github.com/askback/askback/table"
@@ -171,6 +172,31 @@ func overflows[N comparable](t *testing.T, number, opposite N) {
 		want(3, number)
 		h.Finish()
 	})
+}
+
+func TestGroupWithoutAResultIsShownAsABadRowAndNotAsState(t *testing.T) {
+	in := &tape{log: []edit{
+		{Row: row{1, 1, "good"}}, {Row: row{2, math.MaxInt64, "huge"}}, {Row: row{3, 1, "huge"}, Ends: true},
+		{Row: row{2, 5, "huge"}, Ends: true},
+	}}
+	top := stream.New("overflow")
+	rows := rowsOf(stream.From(top, "in", in))
+	table.Group(rows, "sums", func(r row) string { return r.C }, table.Sum(func(r row) int64 { return r.B }))
+	in.released.Store(3)
+	run := start(t, top)
+	shown := func(key string) (values string) {
+		for e, err := range run.job.State(t.Context(), "sums", key) {
+			must.Do(t, err)
+			values += string(e.Value)
+		}
+		return values
+	}
+	run.await(t, func() bool { return strings.Contains(run.badRows(), "does not fit into int64") })
+	if !strings.Contains(run.badRows(), "huge") || shown("huge") != "" || shown("good") != "1" {
+		t.Errorf("%s; the results are %q and %q", run.badRows(), shown("huge"), shown("good"))
+	}
+	in.released.Store(4)
+	run.await(t, func() bool { return run.badRows() == "" && shown("huge") == "6" })
 }
 
 func TestDecimalThatIsTooLargeForASumIsABadRow(t *testing.T) {
