@@ -52,7 +52,7 @@ var dividing = map[string]func(table.Table[row]) table.Table[row]{
 	},
 	"group-value":  grouped(table.Max(inverse)),
 	"group-filter": grouped(table.Count[row]().Where(func(r row) bool { return inverse(r) > 0 })),
-	"group-result": grouped(table.Then(table.Sum(func(r row) int64 { return r.B }), func(b int64) int64 { return 1 / b })),
+	"group-result": grouped(table.Then(table.Max(func(r row) row { return r }), inverse)),
 	"decimal": grouped(table.Both(table.Count[row](), table.Avg(func(r row) int64 { return r.B }),
 		func(n int64, b decimal.Decimal) decimal.Decimal { return decimal.FromInt(n).Div(b) })),
 	"aggregate": func(in table.Table[row]) table.Table[row] {
