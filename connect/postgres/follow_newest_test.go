@@ -83,6 +83,34 @@ func TestFollowPromotion(t *testing.T) {
 	}
 }
 
+func TestFollowStandby(t *testing.T) {
+	suite.System(t)
+	w, v := newestWorld(t, pairs+publish), newView()
+	standby := w.pg.Standby("hot_standby_feedback=on")
+	w.config.DSN = func() (string, error) { return standby.DSN(), nil }
+	j := w.start(into[pair](v))
+	j.until(func() string {
+		w.exec("SELECT pg_log_standby_snapshot()") // else the slot waits for a quiet primary
+		return differs(v.String(), "1 10;2 20")
+	})
+	for _, statement := range []string{"UPDATE t SET n = 1", "ALTER TABLE t ALTER n TYPE int USING n + id"} {
+		w.exec(statement)
+		j.shows(v, pairsText)
+	}
+	standby.Kill()
+	w.exec("DELETE FROM t WHERE id = 1")
+	standby.Again()
+	j.shows(v, pairsText)
+	standby.Promote()
+	w.turnTo(standby.DSN())
+	w.exec("INSERT INTO t VALUES (3, 3)")
+	j.shows(v, pairsText)
+	j.stop()
+	w.exec("INSERT INTO t VALUES (4, 4)")
+	w.start(into[pair](v)).shows(v, pairsText)
+	w.copiedAgain(1) // for the rewrite
+}
+
 // Release 0.3 has made slots without the mark.
 func TestFollowMarksItsSlotForFailover(t *testing.T) {
 	suite.System(t)

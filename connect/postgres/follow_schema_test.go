@@ -81,7 +81,8 @@ func TestFollowUpgrades(t *testing.T) {
 	j.shows(v, pairsText)
 	j.stop()
 	w.start(func(db *postgres.Database) { // it fails on probation, and the old program goes on
-		watch(v, "view", table.Map(postgres.Table[pair](db, "t"), "bug", func(pair) pair { panic("a bug") }), plain)
+		watch(v, "view", postgres.Table[pair](db, "t"), plain)
+		stream.To(postgres.Changes[pair](db, "t"), "bug", each[postgres.Change[pair]](func(postgres.Change[pair]) { panic("a bug") }))
 	}).fails("a bug")
 	w.exec("DELETE FROM t WHERE id = 2")
 	j = w.start(into[pair](v))
@@ -266,9 +267,9 @@ func TestFollowGoesOnAfterARowIsCorrected(t *testing.T) {
 	j := w.start(declare)
 	j.shows(v, query)
 	w.exec("UPDATE things SET n = 0")
-	j.fails("divide by zero")
+	j.says("divide by zero")
 	w.exec("INSERT INTO things SELECT g, 1 FROM generate_series(2, 20000) g", "DELETE FROM things WHERE id > 1", "UPDATE things SET n = 2")
-	w.start(declare).shows(v, query)
+	j.shows(v, query)
 }
 
 func TestFollowAndMirrorWarnOfLostFields(t *testing.T) {

@@ -25,11 +25,14 @@ type server struct {
 
 func (s *server) major() int { return s.Version / 10000 }
 
+// logEnd is the place up to which the server can send its log.
+const logEnd = "CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END"
+
 const serverQuery = `SELECT current_setting('server_version_num')::int AS version, current_setting('wal_level') AS level, current_setting('search_path') AS path, quote_ident(current_user) AS role,
 	(SELECT system_identifier::text FROM pg_control_system()) AS system, pg_is_in_recovery() AS standby, current_setting('synchronous_standby_names') AS synchronous,
 	(SELECT rolsuper OR rolreplication OR EXISTS (SELECT FROM pg_roles g WHERE g.rolname = 'rds_replication' AND pg_has_role(g.oid, 'member'))
 		FROM pg_roles WHERE rolname = current_user) AS replicates,
-	CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_flush_lsn() - '0/0' END AS end,
+	` + logEnd + ` - '0/0' AS end,
 	p.oid::bigint AS publication, pubinsert AND pubupdate AND pubdelete AND pubtruncate AS publishes, pubviaroot AS viaroot,
 	(SELECT oid::bigint FROM pg_database WHERE datname = current_database()) AS database,
 	to_jsonb(p) ->> 'pubgencols' = 's' AS generated,
@@ -192,8 +195,11 @@ func (r *reader) describe(ctx context.Context) (tables []*source, err error) {
 	switch {
 	case s.Version < 150000:
 		return nil, refuse("the server has version %d: the source needs PostgreSQL 15 or later", s.Version/10000)
-	case s.Standby:
+	case s.Standby && s.major() < 16:
 		return nil, fmt.Errorf("the server is a standby: promote it, or connect to the primary")
+	case s.Standby && r.followsPrimary(): // a failover may be under way
+		return nil, fmt.Errorf("the server is a standby: promote it, or connect to the primary. " +
+			"To read the standby instead, set FollowConfig.Slot to a new name")
 	}
 	l.need(s.Level == "logical", "ALTER SYSTEM SET wal_level = logical; -- and restart the server")
 	l.need(s.Replicates, "ALTER ROLE %s REPLICATION;", s.Role)

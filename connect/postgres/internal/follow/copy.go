@@ -33,6 +33,14 @@ func (r *reader) beginCopy(ctx context.Context, t *source) error {
 	if err := r.stamp(ctx); err != nil {
 		return err
 	}
+	from := r.at.Until
+	if r.at.Unstamped { // a standby shows only what it has replayed
+		var now struct{ End lsn }
+		if err := r.db.get(ctx, &now, "SELECT pg_last_wal_replay_lsn() - '0/0' AS end"); err != nil {
+			return err
+		}
+		from = now.End
+	}
 	var oids []string
 	for _, p := range t.Parts {
 		oids = append(oids, fmt.Sprint(p.OID))
@@ -42,7 +50,7 @@ func (r *reader) beginCopy(ctx context.Context, t *source) error {
 		return err
 	}
 	p := r.edit()
-	p.Marks[t.index].From, p.Marks[t.index].Stage = r.at.Until, copying
+	p.Marks[t.index].From, p.Marks[t.index].Stage = from, copying
 	r.cursor, r.at.After, r.limit = nil, nil, 0
 	r.emit(Event{Op: Truncate, target: int32(t.index)})
 	return nil
@@ -163,7 +171,7 @@ func (r *reader) flush(ctx context.Context) error {
 		return err
 	}
 	for i := range r.queue {
-		r.queue[i].Until = r.at.Until
+		r.queue[i].Until, r.queue[i].Unstamped = r.at.Until, r.at.Unstamped
 	}
 	if r.copied {
 		r.fuzzy = r.at.Until

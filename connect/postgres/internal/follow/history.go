@@ -4,23 +4,37 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
+	"errors"
 	"strings"
 )
 
 // stamp commits a message, and notes its place in the position. Then the log of a quiet database
 // reaches that place, no crash takes back an asynchronous commit that was read, and only this
 // history of the server has the message. The transaction's id makes its commit flush.
+//
+// A standby takes no message. It shows a commit a moment before it counts that as replayed, so the place
+// is what it has received.
 func (r *reader) stamp(ctx context.Context) error {
-	var now struct{ End lsn }
-	if err := r.db.get(ctx, &now, "SELECT pg_logical_emit_message(false, 'askback', '') - '0/0' AS end, pg_current_xact_id()::text"); err != nil {
+	var now struct {
+		End     lsn
+		Standby bool
+	}
+	err := r.db.get(ctx, &now, `SELECT standby,
+		CASE WHEN standby THEN greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn())
+			ELSE pg_logical_emit_message(false, 'askback', '') END - '0/0' AS end,
+		CASE WHEN NOT standby THEN pg_current_xact_id()::text END FROM pg_is_in_recovery() standby`)
+	if err != nil {
 		return err
 	}
-	r.at.Until = now.End
+	r.at.Until, r.at.Unstamped = now.End, now.Standby
 	return nil
 }
 
 // checkHistory returns a gap unless the server has all that was read.
 func (r *reader) checkHistory(ctx context.Context, confirmed lsn) error {
+	if r.server.Standby && max(r.at.LSN, r.at.Until) > r.server.End { // as after its restart
+		return errors.New("the standby has yet to replay log that the source has read or waits for")
+	}
 	if r.at.LSN > r.server.End && r.at.Rows == 0 {
 		r.rewind(r.server.End)
 	}
@@ -57,7 +71,7 @@ func (r *reader) sameHistory(ctx context.Context, confirmed lsn) (bool, error) {
 	r.wire = newWire(conn, func() lsn { return 0 })
 	defer r.hangUp()
 	var running, last commit
-	stamped := r.at.Until <= confirmed
+	stamped := r.at.Until <= confirmed || r.at.Unstamped
 	for reached := confirmed; reached < end; {
 		switch m, err := r.next(); {
 		case err != nil || ctx.Err() != nil:

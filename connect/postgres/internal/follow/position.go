@@ -21,13 +21,14 @@ const (
 
 // A Position is a place between two events.
 type Position struct {
-	LSN   lsn    `json:"lsn"`             // all transactions that commit before it have been read
-	In    lsn    `json:"in,omitempty"`    // the commit of a transaction that has been read in part
-	Rows  int64  `json:"rows,omitempty"`  // how many of its messages, those of other tables included
-	Last  commit `json:"last,omitzero"`   // the last transaction of which a change was read
-	Until lsn    `json:"until,omitempty"` // the end of the log after the last read by SQL; no round ends before it
-	After []byte `json:"after,omitempty"` // the last key of the table that is being copied
-	Plan  *plan  `json:"plan,omitempty"`
+	LSN       lsn    `json:"lsn"`                 // all transactions that commit before it have been read
+	In        lsn    `json:"in,omitempty"`        // the commit of a transaction that has been read in part
+	Rows      int64  `json:"rows,omitempty"`      // how many of its messages, those of other tables included
+	Last      commit `json:"last,omitzero"`       // the last transaction of which a change was read
+	Until     lsn    `json:"until,omitempty"`     // the end of the log after the last read by SQL; no round ends before it
+	Unstamped bool   `json:"unstamped,omitempty"` // Until is from a standby, and no message is there
+	After     []byte `json:"after,omitempty"`     // the last key of the table that is being copied
+	Plan      *plan  `json:"plan,omitempty"`
 }
 
 // A commit tells a transaction from all others, also from those of another history of the server.
@@ -58,6 +59,7 @@ type plan struct {
 	Shift       int64  `json:"shift,omitempty"`    // where the last slot ended, so that At does not fall
 	Database    uint32 `json:"database,omitempty"` // 0: it is not known
 	Major       int    `json:"major,omitempty"`    // the version of the server
+	Standby     bool   `json:"standby,omitempty"`  // the slot is on one
 	Era         uint32 `json:"era,omitempty"`      // it grows when the places of earlier positions mean nothing any more
 	Renews      bool   `json:"renews,omitempty"`   // the slot is yet to be made anew, or moved to the end of the log
 	Marks       []mark `json:"tables,omitempty"`

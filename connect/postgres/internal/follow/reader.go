@@ -175,10 +175,8 @@ func (r *reader) start(ctx context.Context) error {
 	}
 	r.started, r.busy, r.fuzzy = true, true, r.at.Until
 	r.cursor, r.probe = r.at.After, ""
-	if p := r.at.Plan; p.Database != r.server.Database || p.Major != r.server.major() {
-		p = r.edit()
-		p.Database, p.Major = r.server.Database, r.server.major()
-	}
+	p := r.edit()
+	p.Database, p.Major, p.Standby = r.server.Database, r.server.major(), r.server.Standby
 	// The first round after a start is of the present: table.Enrich waits for it.
 	hasTables := slices.ContainsFunc(r.Targets, func(t Target) bool { return !t.Stream })
 	if hasTables && !r.caughtUp {

@@ -28,7 +28,8 @@ type slot struct {
 func (s session) slot(ctx context.Context, name string) (found slot, err error) {
 	err = s.get(ctx, &found, `SELECT true AS there, wal_status = 'lost' AS lost, plugin = 'pgoutput' AND database = current_database() AS here,
 		active_pid AS pid, (SELECT application_name FROM pg_stat_get_activity(active_pid) WHERE pid = active_pid) AS holder, confirmed_flush_lsn - '0/0' AS confirmed,
-		to_jsonb(s) ->> 'failover' = 'false' AS unsynced FROM pg_replication_slots s WHERE slot_name = $1`, name)
+		to_jsonb(s) ->> 'failover' = 'false' AND NOT pg_is_in_recovery() AS unsynced
+		FROM pg_replication_slots s WHERE slot_name = $1`, name)
 	return found, err
 }
 
@@ -73,6 +74,12 @@ func (r *reader) awaitSnapshot() {
 	r.opened = time.Now()
 	r.unstored.Store(r.at.Plan)
 	r.emit(Event{})
+}
+
+// followsPrimary reports whether the source is to go on with a slot that it has read on a primary.
+func (r *reader) followsPrimary() bool {
+	p := r.at.Plan
+	return p != nil && p.System != "" && !p.Standby && cmp.Or(r.Slot, p.Slot) == p.Slot
 }
 
 // userName returns the application_name of the reader's connections, without the incarnation.
@@ -121,7 +128,7 @@ func (r *reader) beginSlot(ctx context.Context, s slot) (err error) {
 	case s.Lost:
 		err = r.db.Exec(ctx, dropSQL(name)).Close()
 	case s.There && r.at.Plan.Renews: // what it has kept may not be readable
-		err = r.db.Exec(ctx, "SELECT pg_replication_slot_advance("+literal(name)+", pg_current_wal_flush_lsn())").Close()
+		err = r.db.Exec(ctx, "SELECT pg_replication_slot_advance("+literal(name)+", "+logEnd+")").Close()
 	}
 	if err == nil && (s.Lost || !s.There) {
 		err = r.createSlot(ctx)
@@ -173,10 +180,14 @@ func (r *reader) createSlot(ctx context.Context) error {
 		return err
 	}
 	defer creator.close()
-	slow := time.AfterFunc(patience, func() { warn(ctx, "creating slot %s waits for transactions that are open: see pg_stat_activity", name) })
+	awaited := "transactions that are open: see pg_stat_activity"
+	if r.server.Standby {
+		awaited = "the primary: end its open transactions, or run SELECT pg_log_standby_snapshot() there"
+	}
+	slow := time.AfterFunc(patience, func() { warn(ctx, "creating slot %s waits for %s", name, awaited) })
 	defer slow.Stop()
 	create := "SELECT pg_create_logical_replication_slot($1, 'pgoutput')::text"
-	if r.server.major() >= 17 {
+	if r.server.major() >= 17 && !r.server.Standby {
 		create = "SELECT pg_create_logical_replication_slot($1, 'pgoutput', failover => true)::text"
 	}
 	if err := creator.get(ctx, new(struct{}), create, name); err != nil {
