@@ -77,6 +77,9 @@ func (s *base) take(v operator.Ref) {
 		s.clear(r)
 		return
 	}
+	if s.Complete && !s.emits() && number(s.kept, keyBegun, 0) == 0 { // it was in flight to rows that are dropped
+		return
+	}
 	old := s.rows.Find(r.Key)
 	bad := s.badFields(r.Key)
 	if r.Op == opPut {
@@ -91,6 +94,9 @@ func (s *base) take(v operator.Ref) {
 	}
 	if bad != nil || r.Op == opFault {
 		bad = s.updateBad(r, bad)
+	}
+	if r.Op == opPut && old == nil && len(r.Keep) > 0 {
+		bad = s.lackKept(r, bad)
 	}
 	var row operator.Ref
 	switch r.Op {
@@ -119,6 +125,9 @@ func (s *base) decode(r *Record, old operator.Ref) error {
 	row.SetZero()
 	if err := s.form.Decode(r.Row, unsafe.Pointer(s.read)); err != nil || len(r.Keep) == 0 {
 		return err
+	}
+	if old == nil && s.bad != nil { // see lackKept
+		return nil
 	}
 	if old == nil {
 		return s.patchAbsent(r)
