@@ -14,16 +14,16 @@ import (
 
 const nullable = pairs + publish + "ALTER TABLE t ALTER n DROP NOT NULL;"
 
-// alerts waits until the job has a problem with some text.
-func (j *job) alerts(health *askback.Health, text string) {
+// recovers waits until the job has no bad row.
+func (j *job) recovers(health *askback.Health) {
 	j.Helper()
 	j.until(func() string {
 		page := httptest.NewRecorder()
 		health.ServeHTTP(page, httptest.NewRequest("GET", "/", nil))
-		if strings.Contains(page.Body.String(), text) {
-			return ""
+		if strings.Contains(page.Body.String(), "bad_rows") {
+			return "the problem stays: " + page.Body.String()
 		}
-		return "no problem has " + text + ": " + page.Body.String()
+		return ""
 	})
 }
 
@@ -32,15 +32,18 @@ func TestFollowBadRowHoldsResultsUntilItIsCorrected(t *testing.T) {
 	w, v := newWorld(t, nullable+"INSERT INTO t VALUES (3, NULL)"), newView()
 	var health askback.Health
 	j := w.start(into[pair](v), askback.WithHealth(&health))
-	j.alerts(&health, "with key (3)") // in the copy
+	j.says("with key (3)") // in the copy
 	w.exec("DELETE FROM t WHERE id = 3")
 	j.shows(v, pairsText)
+	j.recovers(&health)
+	j.stop() // the log would not tell of a problem that follows this one at once
 
+	j = w.start(into[pair](v))
 	w.exec("UPDATE t SET n = NULL WHERE id = 1; UPDATE t SET n = 11 WHERE id = 1") // it is never committed
 	j.shows(v, pairsText)
 
 	w.exec("UPDATE t SET n = NULL WHERE id = 2", "UPDATE t SET n = 12 WHERE id = 1")
-	j.alerts(&health, "with key (2)")
+	j.says("with key (2)")
 	j.kill()
 	w.exec("UPDATE t SET n = 22 WHERE id = 2")
 	w.start(into[pair](v)).shows(v, pairsText)
@@ -57,16 +60,15 @@ func TestFollowLargeBadValue(t *testing.T) {
 	suite.System(t)
 	w, v := newWorld(t, `CREATE TABLE t (id int PRIMARY KEY, n int, doc json);
 		ALTER TABLE t ALTER doc SET STORAGE EXTERNAL; INSERT INTO t VALUES (1, 1, '[1]');`+publish), newView()
-	var health askback.Health
 	j := w.start(into[struct {
 		ID, N int64
 		Doc   []int
-	}](v), askback.WithHealth(&health))
+	}](v))
 	j.shows(v, "SELECT '1 1 [1]'")
 	w.exec("UPDATE t SET doc = to_json("+large+")", "UPDATE t SET n = 2")
-	j.alerts(&health, "with key (1)")
+	j.says("with key (1)")
 	w.exec("UPDATE t SET id = 5")
-	j.alerts(&health, "with key (5)")
+	j.confirms()
 	w.exec("UPDATE t SET doc = '[2]'")
 	j.shows(v, "SELECT '5 2 [2]'")
 	if len(v.rounds()) != 2 {

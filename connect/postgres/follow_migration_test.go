@@ -139,3 +139,55 @@ func TestFollowOneNameInTwoDatabases(t *testing.T) {
 	j.shows(ofEast, pairsText)
 	j.shows(ofWest, "VALUES ('1 0'), ('2 0')")
 }
+
+// Source, program and target change, and no start has a flag. The target's own column keeps its values.
+func TestFollowMigrationsOfTheProgram(t *testing.T) {
+	suite.System(t)
+	const schema = nullable + "CREATE TABLE m (id int PRIMARY KEY, n int, own text DEFAULT 'new');"
+	type (
+		optional struct {
+			ID int64
+			N  *int64
+		}
+		wider struct {
+			ID  int64
+			N   *string
+			Tag string
+		}
+	)
+	onBothVersions(t, schema, func(w *world) {
+		const rows = "SELECT string_agg(m::text, ' ' ORDER BY id) FROM m"
+		j := w.start(mirrored[pair](w))
+		j.answers(rows, "(1,10,new) (2,20,new)")
+		w.exec("UPDATE m SET own = 'kept'", "UPDATE t SET n = NULL WHERE id = 2")
+		j.says("make the field a pointer")
+		j.stop()
+
+		j = w.start(mirrored[optional](w))
+		j.answers(rows, "(1,10,kept) (2,,kept)")
+		j.stop()
+
+		w.exec("ALTER TABLE t ALTER n TYPE text USING n || 'x', ADD tag text NOT NULL DEFAULT 'a'",
+			"ALTER TABLE m ALTER n TYPE text, ADD tag text", "INSERT INTO t VALUES (3, 'c')")
+		w.start(mirrored[wider](w)).answers(rows, "(1,10x,kept,a) (2,,kept,a) (3,c,new,a)")
+	})
+}
+
+// mirrored declares a job that keeps table m equal to table t.
+func mirrored[T any](w *world) func(*postgres.Database) {
+	return func(db *postgres.Database) { mirrorTo(w, postgres.Table[T](db, "t")) }
+}
+
+// The text of money depends on a setting, and the log does not tell when that changes.
+func TestFollowMoneyInAnotherLocale(t *testing.T) {
+	suite.System(t)
+	w, v := newWorld(t, pairs+publish), newView()
+	w.exec("ALTER TABLE t ADD price money DEFAULT 1", "ALTER ROLE ALL SET lc_monetary = 'C'")
+	type priced struct{ Price string }
+	j := w.start(into[priced](v))
+	j.shows(v, "SELECT '$1.00 again'")
+	j.stop()
+	w.exec("ALTER ROLE ALL SET lc_monetary = 'C.UTF-8'", "UPDATE t SET price = id")
+	w.start(into[priced](v)).shows(v, "VALUES ('$1.00'), ('$2.00')")
+	w.copiedAgain(1)
+}

@@ -88,11 +88,13 @@ func TestFollowStandby(t *testing.T) {
 	w, v := newestWorld(t, pairs+publish), newView()
 	standby := w.pg.Standby("hot_standby_feedback=on")
 	w.config.DSN = func() (string, error) { return standby.DSN(), nil }
-	j := w.start(into[pair](v))
-	j.until(func() string {
-		w.exec("SELECT pg_log_standby_snapshot()") // else the slot waits for a quiet primary
-		return differs(v.String(), "1 10;2 20")
-	})
+	var changes atomic.Int64
+	declare := func(db *postgres.Database) {
+		into[pair](v)(db)
+		counted(&changes)(db)
+	}
+	j := w.start(declare)
+	j.showsByStandby(v, "1 10;2 20")
 	for _, statement := range []string{"UPDATE t SET n = 1", "ALTER TABLE t ALTER n TYPE int USING n + id"} {
 		w.exec(statement)
 		j.shows(v, pairsText)
@@ -107,8 +109,52 @@ func TestFollowStandby(t *testing.T) {
 	j.shows(v, pairsText)
 	j.stop()
 	w.exec("INSERT INTO t VALUES (4, 4)")
-	w.start(into[pair](v)).shows(v, pairsText)
+	j = w.start(declare)
+	j.shows(v, pairsText)
+	j.counts(&changes, 8)
 	w.copiedAgain(1) // for the rewrite
+}
+
+// showsByStandby waits for rows that come through a new slot on a standby, which waits for a quiet primary.
+func (j *job) showsByStandby(v *view, want string) {
+	j.Helper()
+	j.until(func() string {
+		j.exec("SELECT pg_log_standby_snapshot()")
+		return differs(v.String(), want)
+	})
+}
+
+// Without hot_standby_feedback, a vacuum of the primary's catalog takes what the slot needs.
+func TestFollowStandbyInvalidatesTheSlot(t *testing.T) {
+	suite.System(t)
+	w, v := newestWorld(t, pairs+publish), newView()
+	standby := worldOf(t, w.pg.Standby(), "")
+	w.config.DSN = standby.config.DSN
+	j := w.start(into[pair](v))
+	j.showsByStandby(v, "1 10;2 20")
+	j.stop()
+	w.exec("UPDATE t SET n = 1", "CREATE TABLE other ()", "DROP TABLE other", "VACUUM pg_class",
+		"DELETE FROM t WHERE id = 2")
+	standby.await("SELECT conflicting FROM pg_replication_slots", "true")
+	j = w.start(into[pair](v))
+	j.showsByStandby(v, "1 1")
+	j.says("hot_standby_feedback")
+}
+
+// A job that has read a primary takes a standby for one that is yet to be promoted.
+func TestFollowMovesToAStandbyOnlyByANewSlot(t *testing.T) {
+	suite.System(t)
+	w, v := newestWorld(t, pairs+publish), newView()
+	j := w.start(into[pair](v))
+	j.shows(v, pairsText)
+	j.stop()
+	w.exec("DELETE FROM t WHERE id = 2")
+	w.config.DSN = worldOf(t, w.pg.Standby("hot_standby_feedback=on"), "").config.DSN
+	j = w.start(into[pair](v))
+	j.says("the server is a standby")
+	j.stop()
+	w.config.Slot = "second"
+	w.start(into[pair](v)).showsByStandby(v, "1 10")
 }
 
 // Release 0.3 has made slots without the mark.

@@ -82,7 +82,8 @@ func TestFollowUpgrades(t *testing.T) {
 	j.stop()
 	w.start(func(db *postgres.Database) { // it fails on probation, and the old program goes on
 		watch(v, "view", postgres.Table[pair](db, "t"), plain)
-		stream.To(postgres.Changes[pair](db, "t"), "bug", each[postgres.Change[pair]](func(postgres.Change[pair]) { panic("a bug") }))
+		bug := stream.Map(postgres.Changes[pair](db, "t"), "bug", func(postgres.Change[pair]) int { panic("a bug") })
+		stream.To(bug, "out", each[int](func(int) {}))
 	}).fails("a bug")
 	w.exec("DELETE FROM t WHERE id = 2")
 	j = w.start(into[pair](v))

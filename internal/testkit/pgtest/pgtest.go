@@ -123,11 +123,17 @@ func (s *Server) initdb() {
 		s.run(empty.archives[s.bin], "tar", "-xpf", "-")
 		return
 	}
-	s.run(nil, s.bin+"/initdb", "-D", s.data(), "-U", "askback", "-A", "trust", "-E", "UTF8", "--wal-segsize=1", "--no-sync", "--no-instructions")
+	s.runInitdb()
 	if empty.archives == nil {
 		empty.archives = map[string][]byte{}
 	}
 	empty.archives[s.bin] = s.run(nil, "tar", "-cf", "-", "data")
+}
+
+func (s *Server) runInitdb() {
+	s.t.Helper()
+	s.run(nil, s.Program("initdb"), "-D", s.data(), "-U", "askback", "-A", "trust", "-E", "UTF8", "--wal-segsize=1",
+		"--no-sync", "--no-instructions")
 }
 
 // run runs a program as the server's user in its directory, and returns what it prints.
@@ -138,7 +144,7 @@ func (s *Server) run(input []byte, program string, args ...string) []byte {
 	cmd.Stdin, cmd.Stderr = bytes.NewReader(input), &said
 	out, err := cmd.Output()
 	if err != nil {
-		s.t.Fatalf("pgtest: %s: %v\n%s", program, err, &said)
+		s.t.Fatalf("pgtest: %s: %v\n%s%s", program, err, out, &said)
 	}
 	return out
 }

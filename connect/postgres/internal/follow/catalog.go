@@ -13,8 +13,10 @@ type server struct {
 	Version                   int
 	Level, Role, System, Path string
 	Synchronous               string // its standbys
+	Monetary                  string // lc_monetary
 	Standby, Replicates       bool
 	End                       lsn
+	Next                      uint64 // see nextID
 	Publication               uint32 // 0: there is none
 	Publishes, ViaRoot, Room  bool
 	Database                  uint32
@@ -28,11 +30,15 @@ func (s *server) major() int { return s.Version / 10000 }
 // logEnd is the place up to which the server can send its log.
 const logEnd = "CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END"
 
+// nextID is an id, with its epoch, from which on no transaction has ended.
+const nextID = "pg_snapshot_xmax(pg_current_snapshot())::text::bigint"
+
 const serverQuery = `SELECT current_setting('server_version_num')::int AS version, current_setting('wal_level') AS level, current_setting('search_path') AS path, quote_ident(current_user) AS role,
 	(SELECT system_identifier::text FROM pg_control_system()) AS system, pg_is_in_recovery() AS standby, current_setting('synchronous_standby_names') AS synchronous,
 	(SELECT rolsuper OR rolreplication OR EXISTS (SELECT FROM pg_roles g WHERE g.rolname = 'rds_replication' AND pg_has_role(g.oid, 'member'))
 		FROM pg_roles WHERE rolname = current_user) AS replicates,
-	` + logEnd + ` - '0/0' AS end,
+	` + logEnd + ` - '0/0' AS end, ` + nextID + ` AS next,
+	set_config('lc_monetary', current_setting('lc_monetary'), false) AS monetary, -- it stays so in this session
 	p.oid::bigint AS publication, pubinsert AND pubupdate AND pubdelete AND pubtruncate AS publishes, pubviaroot AS viaroot,
 	(SELECT oid::bigint FROM pg_database WHERE datname = current_database()) AS database,
 	to_jsonb(p) ->> 'pubgencols' = 's' AS generated,
@@ -64,6 +70,7 @@ type relation struct {
 type column struct {
 	Name, Type, Version string
 	Inner               string // the labels and attributes of its types
+	Monetary            string // lc_monetary, if its text depends on that
 	Cast                string // what it needs to be compared with a parameter
 	Number              int
 	Base                uint32 // below all domains; of an array that of its elements
@@ -131,6 +138,8 @@ SELECT root.oid::bigint, relfilenode::bigint AS file, root.oid::regclass::text A
 		(SELECT json_agg(l) FROM (SELECT oid::bigint, enumlabel AS text, xmin::text::bigint AS xid, age(xmin)
 			FROM pg_enum WHERE enumtypid = id) l) AS labels,
 		CASE WHEN NOT list AND (typtype = 'c' OR typtype = 'e' AND id <> atttypid) THEN '::' || id::regtype END AS cast,
+		(SELECT current_setting('lc_monetary') FROM types u
+			WHERE u.number = attributes.attnum AND u.id = 'money'::regtype LIMIT 1) AS monetary,
 		EXISTS (SELECT FROM sent WHERE attname = ANY (attnames)) AS sent,
 		(SELECT string_agg(word, ' ' ORDER BY word) FROM types u JOIN pg_type y ON y.oid = u.id, LATERAL (SELECT concat(e.oid, enumlabel) FROM pg_enum e WHERE enumtypid = u.id
 			UNION ALL SELECT concat(f.attnum, ':', f.atttypid) FROM pg_attribute f WHERE f.attrelid = y.typrelid) w (word) WHERE u.number = attributes.attnum) AS inner

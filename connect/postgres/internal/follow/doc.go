@@ -3,6 +3,7 @@
 //	input.go    the source: one partition, its lag, and what may be confirmed
 //	slot.go     creates the slot, and takes it from earlier incarnations
 //	renew.go    begins anew when the slot cannot give the changes since the position
+//	upgrade.go  goes on with a slot that pg_upgrade has kept
 //	catalog.go  what each table looks like
 //	advice.go   what the database lacks, as SQL
 //	mark.go     whether the rows that were copied are still those of the table

@@ -40,6 +40,7 @@ type input struct {
 
 	// One reader leaves these to the next.
 	wasReady     bool      // the database has had all that the source needs
+	hasFollowed  bool      // the slot has had all changes since the position
 	caughtUp     bool      // a round has ended, so the log was read up to where it was at the start
 	renewsAt     time.Time // when the last renewal has begun, or begins
 	renewalPause time.Duration

@@ -94,9 +94,12 @@ func (r *reader) stream(ctx context.Context, from lsn, options ...string) (sessi
 		return conn, err
 	}
 	r.cutting(r.db, conn)
+	commands := []string{"SET lc_monetary = " + literal(r.server.Monetary)} // as in the copy
 	if s.Unsynced {
-		err := conn.Exec(ctx, "ALTER_REPLICATION_SLOT "+quote(r.at.Plan.Slot)+" (FAILOVER true)").Close()
-		if err != nil {
+		commands = append(commands, "ALTER_REPLICATION_SLOT "+quote(r.at.Plan.Slot)+" (FAILOVER true)")
+	}
+	for _, command := range commands {
+		if err := conn.Exec(ctx, command).Close(); err != nil {
 			conn.close()
 			return conn, err
 		}

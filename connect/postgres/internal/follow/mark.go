@@ -34,7 +34,7 @@ func (t *source) mark() mark {
 		if c.Labels != nil {
 			inner = ""
 		}
-		shape = append(shape, c.Name, c.Number, declared, c.Collation, inner)
+		shape = append(shape, c.Name, c.Number, declared, c.Collation, inner+c.Monetary)
 		versions = append(versions, c.Version)
 	}
 	m := mark{Step: t.id(), Shape: checksum(t.withFields(shape)...), Columns: checksum(versions...), File: t.File}

@@ -52,18 +52,19 @@ func TestSlotThatAnUpgradeHasKept(t *testing.T) {
 		want   bool
 	}{
 		"kept":           {func(*reader, *slot) {}, true},
-		"same version":   {func(r *reader, _ *slot) { r.server.Version = 170002 }, false},
+		"older tables":   {func(r *reader, _ *slot) { r.at.Plan.Next = 801 }, false},
+		"release 0.3":    {func(r *reader, _ *slot) { r.at.Plan.Next = 0 }, false},
 		"other database": {func(r *reader, _ *slot) { r.server.Database++ }, false},
 		"other file":     {func(r *reader, _ *slot) { r.tables[0].File++ }, false},
 		"being read":     {func(_ *reader, s *slot) { s.PID = 1 }, false},
 		"shorter log":    {func(_ *reader, s *slot) { s.Confirmed = 1 }, false},
 	} {
 		table := &source{Target: &Target{Step: "t"}}
-		r := &reader{server: server{Version: 180001}, tables: []*source{table}}
-		r.at = Position{LSN: 5, Plan: &plan{Major: 17, Marks: []mark{table.mark()}}}
+		r := &reader{tables: []*source{table}}
+		r.at = Position{LSN: 5, Plan: &plan{Next: 750, Marks: []mark{table.mark()}}}
 		s := slot{There: true, Here: true, Confirmed: 9}
 		c.change(r, &s)
-		if r.upgraded(s) != c.want {
+		if r.kept(s, upgrade{Next: 900, Tables: 100}) != c.want {
 			t.Errorf("%s: want %v", name, c.want)
 		}
 	}

@@ -178,9 +178,9 @@ func (r *reader) start(ctx context.Context) error {
 		return err
 	}
 	r.started, r.busy, r.fuzzy = true, true, r.at.Until
-	r.cursor, r.probe = r.at.After, ""
+	r.cursor, r.probe, r.hasFollowed = r.at.After, "", true
 	p := r.edit()
-	p.Database, p.Major, p.Standby = r.server.Database, r.server.major(), r.server.Standby
+	p.Database, p.Next, p.Standby = r.server.Database, r.server.Next, r.server.Standby
 	// The first round after a start is of the present: table.Enrich waits for it.
 	hasTables := slices.ContainsFunc(r.Targets, func(t Target) bool { return !t.Stream })
 	if hasTables && !r.caughtUp && r.firstRoundIsPresent() {

@@ -78,14 +78,19 @@ func (r *reader) elsewhere() bool {
 func (r *reader) move(ctx context.Context) error {
 	p := r.at.Plan
 	other := "the database is not the one that slot " + p.Slot + " was read from"
-	if r.streams() {
-		return gap{other}
-	}
 	s, err := r.db.slot(ctx, p.Slot)
 	if err != nil {
 		return err
 	}
-	if s.There && !r.upgraded(s) {
+	u, err := r.readUpgrade(ctx)
+	switch {
+	case err != nil:
+		return err
+	case r.kept(s, u):
+		return r.followUpgrade(ctx, s, u)
+	case r.streams():
+		return gap{other}
+	case s.There:
 		return fmt.Errorf("%s, and its server has a slot of that name. Correct the connection string, or set "+
 			"FollowConfig.Slot to a new name. If no job needs that slot, remove it: %s", other, dropSQL(p.Slot))
 	}
@@ -138,18 +143,4 @@ func (r *reader) emptied(ctx context.Context) (name string, filled bool, err err
 func awaitsRows(why, table string) error {
 	return fmt.Errorf("%s. Table %s is empty here, so the source waits for rows. Check the connection string. "+
 		"If the table is to be empty, set FollowConfig.Slot to a new name", why, table)
-}
-
-// upgraded reports whether a slot on another server is ours, kept by pg_upgrade. That keeps slots from version 17
-// on, and with them the numbers of the database and of its tables' files, and it continues the log.
-func (r *reader) upgraded(s slot) bool {
-	p := r.at.Plan
-	if p.Major < 17 || p.Major >= r.server.major() || p.Database != r.server.Database {
-		return false
-	}
-	rewritten := slices.ContainsFunc(r.tables, func(t *source) bool {
-		m, known := p.markOf(t.Target)
-		return known && m.File != t.File
-	})
-	return !rewritten && s.Here && s.PID == 0 && s.Confirmed >= r.at.LSN
 }

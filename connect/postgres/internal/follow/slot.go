@@ -109,6 +109,8 @@ func (r *reader) takeSlot(ctx context.Context) error {
 		return r.doubt(ctx, missing)
 	case !s.There:
 		return gap{missing}
+	case s.Lost && r.server.Standby:
+		return gapf("the standby has invalidated slot %s (hot_standby_feedback, max_slot_wal_keep_size)", p.Slot)
 	case s.Lost:
 		return gapf("the server has removed WAL that slot %s needs (max_slot_wal_keep_size, "+
 			"idle_replication_slot_timeout)", p.Slot)

@@ -33,9 +33,9 @@ func TestExposed(t *testing.T) {
 
 func TestLargestPositionIsStored(t *testing.T) {
 	const most = math.MaxUint64
-	p := Position{LSN: most, In: most, Rows: math.MaxInt64, Last: commit{most, math.MaxInt64}, Until: most, Unstamped: true, After: bytes.Repeat([]byte{1}, maxCursor), Plan: &plan{
+	p := Position{LSN: most, In: most, Rows: math.MaxInt64, Last: commit{most, math.MaxInt64}, Until: most, Unstamped: true, Round: math.MaxInt64, After: bytes.Repeat([]byte{1}, maxCursor), Plan: &plan{
 		Slot: strings.Repeat("s", 63), Owner: strings.Repeat("o", 16), System: strings.Repeat("1", 20), Publication: math.MaxUint32, Shift: math.MaxInt64,
-		Database: math.MaxUint32, Major: 100, Era: math.MaxUint32, Renews: true, Standby: true,
+		Database: math.MaxUint32, Next: most, Era: math.MaxUint32, Renews: true, Standby: true,
 		Marks: slices.Repeat([]mark{{1, 2, 3, 4, 5, copied, true}}, maxTargets),
 	}}
 	var back Position
