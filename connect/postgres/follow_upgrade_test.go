@@ -60,5 +60,5 @@ func TestFollowPgUpgradeWhileStopped(t *testing.T) {
 	w.await("WITH gone AS (DELETE FROM t) SELECT 1", "1")
 	w.start(into[pair](v)).shows(v, pairsText)
 	w.copiedAgain(1)
-	streams.start(counted(&changes)).fails("pg_upgrade has replaced the server while the job was stopped")
+	streams.start(counted(&changes)).fails("pg_upgrade has replaced the server, and the source has restarted")
 }

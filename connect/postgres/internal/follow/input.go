@@ -85,7 +85,8 @@ func (in *input) List(ctx context.Context, known connect.Known[Position]) (l con
 	}
 	var slot struct{ Lag int64 }
 	if err == nil {
-		err = in.monitor.get(ctx, &slot, "SELECT ("+logEnd+" - confirmed_flush_lsn)::bigint AS lag FROM pg_replication_slots WHERE slot_name = $1", at.Plan.Slot)
+		err = in.monitor.get(ctx, &slot, "SELECT ("+logEnd+" - confirmed_flush_lsn)::bigint AS lag "+
+			"FROM pg_replication_slots WHERE slot_name = $1", at.Plan.Slot)
 	}
 	if cut := in.cut.Load(); cut != nil && sqlState(err) == "57P03" {
 		(*cut)()

@@ -59,7 +59,7 @@ type plan struct {
 	Publication uint32 `json:"publication,omitempty"`
 	Shift       int64  `json:"shift,omitempty"`    // where the last slot ended, so that At does not fall
 	Database    uint32 `json:"database,omitempty"` // 0: it is not known
-	Next        uint64 `json:"next,omitempty"`     // the server's next transaction id when the reader began; 0: not known
+	Next        uint64 `json:"next,omitempty"`     // the server's nextID when the reader began; 0: not known
 	Standby     bool   `json:"standby,omitempty"`  // the slot is on one
 	Era         uint32 `json:"era,omitempty"`      // it grows when the places of earlier positions mean nothing any more
 	Renews      bool   `json:"renews,omitempty"`   // the slot is yet to be made anew, or moved to the end of the log

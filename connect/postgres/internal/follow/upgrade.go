@@ -59,7 +59,7 @@ func (r *reader) followUpgrade(ctx context.Context, s slot, u upgrade) error {
 	case !r.streams():
 		return gap{why}
 	case !r.hasFollowed:
-		return gap{why + " while the job was stopped, so slot " + r.at.Plan.Slot + " may lack changes"}
+		return gap{why + ", and the source has restarted, so slot " + r.at.Plan.Slot + " may lack changes"}
 	case !r.mayEnd() || s.Lost || u.Published <= u.Slot:
 		return gap{why + ", and slot " + r.at.Plan.Slot + " or its publication has been changed"}
 	}
@@ -67,12 +67,15 @@ func (r *reader) followUpgrade(ctx context.Context, s slot, u upgrade) error {
 	p.Era++
 	p.System, p.Publication = r.server.System, r.server.Publication
 	for _, t := range r.tables {
-		if !t.Stream {
+		i := slices.IndexFunc(p.Marks, func(m mark) bool { return m.Step == t.id() })
+		switch {
+		case i < 0:
+		case t.Stream:
+			p.Marks[i].Shape = t.mark().Shape
+		default:
 			warn(ctx, "table %s is copied again: %s", t.Name, why)
-			p.Marks[t.index].Stage = due
-			continue
+			p.Marks[i].Stage = due
 		}
-		p.Marks[t.index].Shape = t.mark().Shape
 	}
 	r.at.LSN, r.at.Last = s.Confirmed, commit{}
 	return nil
