@@ -40,6 +40,7 @@ type input struct {
 
 	// One reader leaves these to the next.
 	wasReady     bool      // the database has had all that the source needs
+	hasFollowed  bool      // the slot has had all changes since the position
 	caughtUp     bool      // a round has ended, so the log was read up to where it was at the start
 	renewsAt     time.Time // when the last renewal has begun, or begins
 	renewalPause time.Duration
@@ -84,7 +85,8 @@ func (in *input) List(ctx context.Context, known connect.Known[Position]) (l con
 	}
 	var slot struct{ Lag int64 }
 	if err == nil {
-		err = in.monitor.get(ctx, &slot, "SELECT (pg_current_wal_lsn() - confirmed_flush_lsn)::bigint AS lag FROM pg_replication_slots WHERE slot_name = $1", at.Plan.Slot)
+		err = in.monitor.get(ctx, &slot, "SELECT ("+logEnd+" - confirmed_flush_lsn)::bigint AS lag "+
+			"FROM pg_replication_slots WHERE slot_name = $1", at.Plan.Slot)
 	}
 	if cut := in.cut.Load(); cut != nil && sqlState(err) == "57P03" {
 		(*cut)()
