@@ -3,6 +3,7 @@
 // guarantees, failures, limits and errors.
 //
 // Mirror keeps a copy of a table of package table, and commits only whole rounds; see mirror.go.
+// Together does so for several tables in one transaction.
 //
 // The package also has a source: Follow reads a database by logical replication, and Table makes
 // one of its tables a table of package table. Its manual is docs/connect/postgres-source.md.

@@ -301,7 +301,7 @@ func TestFollowIntoTheSameDatabase(t *testing.T) {
 	w.exec("ALTER TABLE m ADD note text; UPDATE m SET note = id", swap)
 	j.answers("SELECT concat_ws(' ', n, note) FROM m WHERE id = 1", "20 1")
 	w.exec("CREATE TABLE child (id int PRIMARY KEY REFERENCES m ON DELETE CASCADE); INSERT INTO child VALUES (1)", swap)
-	j.fails("DEFERRABLE")
+	j.says("DEFERRABLE")
 	if got := w.ask("SELECT count(*) FROM child"); got != "1" {
 		t.Errorf("the mirror has left %s rows of another table, want 1", got)
 	}

@@ -34,10 +34,11 @@ func apart(t *testing.T, pg *pgtest.Server, name, schema string, test func(*worl
 	})
 }
 
-func startShared(t *testing.T) *pgtest.Server {
+// startShared starts a server for several tests.
+func startShared(t *testing.T, start func(testing.TB, ...string) *pgtest.Server) *pgtest.Server {
 	suite.System(t)
 	t.Parallel()
-	return pgtest.StartLogical(t, "max_replication_slots=30", "max_wal_senders=30", "max_connections=150")
+	return start(t, "max_replication_slots=30", "max_wal_senders=30", "max_connections=150")
 }
 
 // differences returns a query for some rows that only one of two queries has.
@@ -67,7 +68,8 @@ type cell[V any] struct {
 func cells(from, to string) string {
 	return fmt.Sprintf(`CREATE TABLE t (id int PRIMARY KEY, v %s); INSERT INTO t VALUES (1, '1'), (2, '2');
 		CREATE TABLE m (id int PRIMARY KEY, v %s, note text); CREATE TABLE lost (id int);
-		CREATE FUNCTION lose() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO lost VALUES (OLD.id); RETURN NULL; END';
+		CREATE FUNCTION lose() RETURNS trigger LANGUAGE plpgsql
+			AS 'BEGIN INSERT INTO lost VALUES (OLD.id); RETURN NULL; END';
 		CREATE TRIGGER lose AFTER DELETE ON m FOR EACH ROW EXECUTE FUNCTION lose();`, from, to) + publish
 }
 
@@ -104,7 +106,7 @@ func copied[T any](w *world) func(*postgres.Database) {
 }
 
 func TestMirrorFollowsMigrations(t *testing.T) {
-	pg := startShared(t)
+	pg := startShared(t, pgtest.StartLogical)
 	apart(t, pg, "a refused row is corrected", cells("text", "varchar(3)"), func(w *world) {
 		j := w.start(copied[cell[string]](w))
 		j.mirrored()
@@ -139,6 +141,15 @@ func TestMirrorFollowsMigrations(t *testing.T) {
 		w.exec("DELETE FROM t WHERE id = 1", "INSERT INTO t VALUES (3, '3')")
 		j.mirrored()
 	})
+	apart(t, pg, "the target refers to itself", cells("int", "int REFERENCES m ON DELETE CASCADE"), func(w *world) {
+		j := w.start(copied[cell[int64]](w))
+		j.mirrored()
+		w.exec("UPDATE t SET v = 1")
+		j.mirrored()
+		w.exec("UPDATE t SET v = 3; UPDATE t SET id = 3 WHERE id = 1")
+		j.mirrored()
+		w.lost("1")
+	})
 	apart(t, pg, "the target is from a backup", cells("text", "text"), func(w *world) {
 		j := w.start(copied[cell[string]](w))
 		j.mirrored()
@@ -167,7 +178,7 @@ func TestMirrorFollowsMigrations(t *testing.T) {
 
 // The mirror asks for all rows, and the job has none to give: their type has changed, and the new ones are not ready.
 func TestMirrorWaitsForAWholeResult(t *testing.T) {
-	pg := startShared(t)
+	pg := startShared(t, pgtest.StartLogical)
 	doubting := func(w *world) {
 		j := w.start(copied[cell[string]](w))
 		j.mirrored()
@@ -192,7 +203,7 @@ func TestMirrorWaitsForAWholeResult(t *testing.T) {
 	})
 	apart(t, pg, "a bad row and rows of the earlier program", cells("text", "text"), func(w *world) {
 		doubting(w)
-		w.exec("UPDATE m SET v = id; INSERT INTO t VALUES (3, NULL)")
+		w.exec("INSERT INTO t VALUES (3, NULL)")
 		j := w.start(copied[cell[string]](w))
 		j.says("with key (3)")
 		stays(j)
@@ -214,7 +225,7 @@ func TestMirrorWaitsForAWholeResult(t *testing.T) {
 
 // The mirror is down when its program is replaced, so the savepoint has writes of the old type in flight.
 func TestMirrorDeployWithWritesInFlight(t *testing.T) {
-	pg := startShared(t)
+	pg := startShared(t, pgtest.StartLogical)
 	type in = cell[int64]
 	type wider struct {
 		ID, V int64

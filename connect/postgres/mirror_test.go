@@ -211,7 +211,6 @@ func TestMirrorAcrossDeploys(t *testing.T) {
 		l.Position = regexp.MustCompile(`(#|-)(\d+)"`).ReplaceAllStringFunc(l.Position, func(id string) string {
 			return fmt.Sprint(id[:1], must.Get(strconv.Atoi(id[1:len(id)-1]))+50, `"`)
 		})
-		t.Log(position, l.Position)
 		must.Get(w.db.Exec("UPDATE "+c.Positions+" SET position = $1", ledgerPrefix+string(must.Get(json.Marshal(l)))))
 		check(t, w.follow(t, b, c, 120, 1, askback.WithDir(dir)))
 		w.balanced(t, c)

@@ -11,6 +11,7 @@ import (
 	"github.com/askback/askback"
 	"github.com/askback/askback/connect/postgres"
 	"github.com/askback/askback/faults"
+	"github.com/askback/askback/internal/testkit/pgtest"
 	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/table"
@@ -73,6 +74,9 @@ func (j *job) hasShop() {
 const renumber = "UPDATE sales SET client = client + 10 WHERE client % 10 = ? % 10; " +
 	"UPDATE clients SET id = id + 10 WHERE id % 10 = ? % 10"
 
+// rotate gives each client the email of another.
+const rotate = "UPDATE clients SET email = 'c' || (substr(email, 2)::int + 1) % 10"
+
 func TestMirrorsTogetherAgreeUnderKills(t *testing.T) {
 	suite.System(t)
 	w := newWorld(t, shop(""))
@@ -80,8 +84,9 @@ func TestMirrorsTogetherAgreeUnderKills(t *testing.T) {
 		"UPDATE sales SET cents = ? % 7 WHERE id % 100 = ? % 100",
 		"UPDATE sales SET cents = (cents + ?) % 7 WHERE id % 3 = ? % 3",
 		"UPDATE sales SET client = (SELECT max(id) FROM clients WHERE id % 10 = ? % 10) WHERE id % 100 = ? % 100",
-		"UPDATE clients SET best = best + 100 WHERE best % 100 = ? % 20; UPDATE sales SET id = id + 100 WHERE id % 100 = ? % 20",
-		"UPDATE clients SET email = 'c' || (substr(email, 2)::int + 1) % 10",
+		"UPDATE clients SET best = best + 100 WHERE best % 100 = ? % 20; " +
+			"UPDATE sales SET id = id + 100 WHERE id % 100 = ? % 20",
+		rotate,
 		renumber,
 	}
 	writer := seeded(t)
@@ -89,7 +94,7 @@ func TestMirrorsTogetherAgreeUnderKills(t *testing.T) {
 		change := strings.ReplaceAll(changes[writer.IntN(len(changes))], "?", fmt.Sprint(writer.IntN(1000)))
 		_, _ = w.db.Exec(change + "; SELECT pg_sleep(0.01)") // the server may be down
 	})
-	disagreement := fmt.Sprintf("SELECT concat((%s), (%s)), (SELECT md5(string_agg(s::text, '' ORDER BY id)) FROM m_sales s)",
+	disagreement := fmt.Sprintf("SELECT concat((%s), (%s)), (SELECT array_agg(s ORDER BY id)::text FROM m_sales s)",
 		differences("TABLE m_totals", "SELECT client, sum(cents) FROM m_sales GROUP BY 1"),
 		differences("TABLE m_amounts", "SELECT cents FROM m_sales"))
 	var states atomic.Int64
@@ -144,7 +149,7 @@ func TestMirrorsTogetherAgreeUnderKills(t *testing.T) {
 }
 
 func TestMirrorsTogether(t *testing.T) {
-	pg := startShared(t)
+	pg := startShared(t, pgtest.StartNewest)
 	start := func(w *world, n int) *job { return w.start(together(postgres.Config{Open: w.open}, n)) }
 	apart(t, pg, "a cascade takes no row that stays", shop("ON DELETE CASCADE"), func(w *world) {
 		j := start(w, 4)
@@ -154,6 +159,16 @@ func TestMirrorsTogether(t *testing.T) {
 		w.exec(strings.ReplaceAll(renumber, "?", "3"))
 		j.hasShop()
 		j.answers("SELECT count(note) FROM m_sales", "100")
+		if w.said.String() != "" {
+			w.Error(&w.said)
+		}
+	})
+	apart(t, pg, "rows swap unique values while others change over", shop(""), func(w *world) {
+		j := start(w, 4)
+		j.hasShop()
+		w.exec("UPDATE m_clients SET note = 'kept'", rotate+"; "+strings.ReplaceAll(renumber, "?", "3"))
+		j.hasShop()
+		j.answers("SELECT count(note) FROM m_clients", "9")
 		if w.said.String() != "" {
 			w.Error(&w.said)
 		}
