@@ -24,6 +24,7 @@ import (
 	"github.com/askback/askback/faults"
 	"github.com/askback/askback/internal/connector/sink"
 	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/nightly"
 	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/stream"
 	tables "github.com/askback/askback/table"
@@ -204,6 +205,9 @@ func TestMirrorAcrossDeploys(t *testing.T) {
 		})
 	}
 	t.Run("the position is ahead of the log", func(t *testing.T) {
+		if !nightly.Full() {
+			t.Skip("the mirror waits half a minute for the log")
+		}
 		c, dir := begin(t)
 		var position string
 		check(t, w.db.QueryRow("SELECT position FROM "+c.Positions+" WHERE task = 'out.0'").Scan(&position))
