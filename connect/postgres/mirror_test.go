@@ -24,6 +24,7 @@ import (
 	"github.com/askback/askback/faults"
 	"github.com/askback/askback/internal/connector/sink"
 	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/nightly"
 	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/stream"
 	tables "github.com/askback/askback/table"
@@ -204,6 +205,9 @@ func TestMirrorAcrossDeploys(t *testing.T) {
 		})
 	}
 	t.Run("the position is ahead of the log", func(t *testing.T) {
+		if !nightly.Full() {
+			t.Skip("the mirror waits half a minute for the log")
+		}
 		c, dir := begin(t)
 		var position string
 		check(t, w.db.QueryRow("SELECT position FROM "+c.Positions+" WHERE task = 'out.0'").Scan(&position))
@@ -211,7 +215,6 @@ func TestMirrorAcrossDeploys(t *testing.T) {
 		l.Position = regexp.MustCompile(`(#|-)(\d+)"`).ReplaceAllStringFunc(l.Position, func(id string) string {
 			return fmt.Sprint(id[:1], must.Get(strconv.Atoi(id[1:len(id)-1]))+50, `"`)
 		})
-		t.Log(position, l.Position)
 		must.Get(w.db.Exec("UPDATE "+c.Positions+" SET position = $1", ledgerPrefix+string(must.Get(json.Marshal(l)))))
 		check(t, w.follow(t, b, c, 120, 1, askback.WithDir(dir)))
 		w.balanced(t, c)
