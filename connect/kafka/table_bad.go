@@ -47,7 +47,7 @@ func (r *tableReader) judge(ctx context.Context, t *track, cause error, limit si
 		return nil
 	}
 	if e.Op == opClear {
-		r.bad, t.Seen = nil, 0
+		r.bad, t.Seen, t.Origin = nil, 0, 0
 		r.load.Bad, r.load.Patched, r.load.Shape = false, false, shape{}
 		r.settle()
 		return nil

@@ -103,6 +103,8 @@ type place struct {
 	Fresh int64 `json:"fresh"`           // when it had last read all that there was, in Unix milliseconds
 	Doubt int64 `json:"doubt,omitempty"` // a record before this offset may follow one of its key that was missed
 	Seen  int64 `json:"seen,omitempty"`  // the table has had the records before this offset, which are read again
+	// Origin tells what has given the last row: a snapshot, by its number, or fromLog. It is 0 before the first.
+	Origin uint32 `json:"origin,omitempty"`
 }
 
 type move struct {

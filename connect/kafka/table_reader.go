@@ -34,7 +34,8 @@ type tableReader struct {
 	earlier  *load // whose records are to be read again; see readAgain
 	starting bool  // no transaction ends before the records that were there at the start
 	// bad has the keys whose last record gives no row, with the fields at fault; none: all.
-	bad map[string][]string
+	bad      map[string][]string
+	warnedOf uint32 // the snapshot that noteOrigin has named last
 
 	into *connect.Batch[source.InPlace, tablePosition]
 	at   tablePosition // behind what the running Read has added
@@ -150,7 +151,7 @@ func (r *tableReader) settle() tablePosition {
 	return r.at
 }
 
-func (t *track) here() place { return place{t.at, t.Goal, t.Fresh, t.Doubt, t.Seen} }
+func (t *track) here() place { return place{t.at, t.Goal, t.Fresh, t.Doubt, t.Seen, t.Origin} }
 
 // mark adds an event that is no record.
 func (r *tableReader) mark(op uint8) {

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -9,16 +10,21 @@ import (
 // A changeEvent is a decoder of change events that tells about the last one. Its lists never change.
 type changeEvent interface {
 	KeyColumns() []string
+	KeyTypes() string     // of these columns, by the schema; "" if that is unknown
+	KeyKinds() string     // the same by their values
 	RowColumns() []string // nil if the event has no row
 	OptionalColumns() []string
 	Inserts() bool
+	Snapshot() uint32 // the same for the rows of one full snapshot, and above 1; 0 for other events
 	Committed() int64 // by the database, in Unix milliseconds; 0 if it is unknown
 }
 
 // A shape is what the change events so far have told about the source's table. Positions share its lists.
 type shape struct {
 	Key      []string   `json:"key,omitempty"`
-	Widened  bool       `json:"widened,omitempty"` // some rows are stored under fewer columns than Key
+	Types    string     `json:"types,omitempty"`
+	Kinds    string     `json:"kinds,omitempty"`
+	Widened  bool       `json:"widened,omitempty"` // some rows are stored under fewer columns than Key, or other types
 	Columns  []string   `json:"columns,omitempty"`
 	Optional []sighting `json:"optional,omitempty"`
 }
@@ -51,15 +57,18 @@ func (r *tableReader) altered(t *track, e *edit) bool {
 	if t.head.value != nil {
 		columns = t.event.RowColumns()
 	}
-	if t.head.offset >= t.Seen && !r.followsKey(t, e, columns) {
+	isNew := t.head.offset >= t.Seen
+	if isNew && !r.followsKey(t, e, columns) {
 		e.Key = wholeTable
-		r.fail(t, e, fmt.Sprintf("has the primary key %v, but rows are stored by %s, so it may miss its row: "+
-			"have Debezium take a snapshot into a new topic, and read that",
-			t.event.KeyColumns(), r.load.Shape.storedBy()), nil)
+		r.fail(t, e, fmt.Sprintf("has the primary key %s, but rows are stored by %s, so it may miss its row: %s",
+			describeKey(t.event.KeyColumns(), t.event.KeyTypes()), r.load.Shape.storedBy(), snapshotAnew), nil)
 		return true
 	}
 	if e.Op != opPut {
 		return false
+	}
+	if isNew {
+		r.noteOrigin(t)
 	}
 	column := r.vanished(t, columns)
 	if column == "" {
@@ -70,38 +79,75 @@ func (r *tableReader) altered(t *track, e *edit) bool {
 	return true
 }
 
+const snapshotAnew = "have Debezium take a snapshot into a new topic, and read that"
+
+// fromLog is the origin of a row that is of no snapshot.
+const fromLog = 1
+
+// noteOrigin warns of a snapshot that follows other rows. Debezium takes one when it has lost its place in the log, and
+// sends no deletes for the time between. We keep the rows that it lacks: a snapshot on demand may have a filter.
+func (r *tableReader) noteOrigin(t *track) {
+	origin := max(t.event.Snapshot(), fromLog)
+	again := origin != fromLog && t.Origin != 0 && t.Origin != origin
+	t.Origin = origin
+	if !again || origin == r.warnedOf {
+		return
+	}
+	r.warnedOf = origin
+	slog.Warn("kafka: Debezium has begun another snapshot. If it has missed changes before that, as after a lost slot "+
+		"or an interrupted snapshot, rows that were deleted meanwhile stay in the table: "+snapshotAnew,
+		"topic", r.topic, "record", fmt.Sprint(t.prefix, t.head.offset))
+}
+
 func (s *shape) storedBy() string {
 	if s.Widened {
-		return "fewer columns"
+		return "an earlier one"
 	}
-	return fmt.Sprint(s.Key)
+	return describeKey(s.Key, s.Types)
 }
+
+func describeKey(columns []string, types string) string {
+	if types == "" {
+		return fmt.Sprint(columns)
+	}
+	return fmt.Sprintf("%v (%s)", columns, types)
+}
+
+// differ reports whether two facts are known, and not the same.
+func differ(a, b string) bool { return a != "" && b != "" && a != b }
 
 // followsKey reports whether the key of an event finds the stored row that it means. Columns are those of its row.
 func (r *tableReader) followsKey(t *track, e *edit, columns []string) bool {
 	s, key := &r.load.Shape, t.event.KeyColumns()
 	inserts := e.Op == opPut && t.event.Inserts()
-	same := slices.Equal(key, s.Key)
+	types, kinds := t.event.KeyTypes(), t.event.KeyKinds()
+	same, retyped := slices.Equal(key, s.Key), differ(types, s.Types)
 	switch {
 	case s.Widened && !inserts:
 		return false
-	case same, s.Key == nil:
-	case inserts && len(key) > len(s.Key): // a new row, under a key that no other can have
+	case same && !retyped, s.Key == nil:
+	case inserts && (same || len(key) > len(s.Key)): // a new row, so there is none to miss
 		s.Widened = true
-	case !s.renamedTo(key, columns):
+	case retyped, !s.renamedTo(key, columns):
 		return false
 	case columns == nil: // the next event with a row decides
 		return true
 	default:
 		slog.Warn("kafka: the primary key has other names, and the table takes its columns for renamed. "+
-			"If they were replaced, have Debezium take a snapshot into a new topic, and read that",
-			"topic", r.topic, "was", s.Key, "is", key)
+			"If they were replaced, "+snapshotAnew, "topic", r.topic, "was", s.Key, "is", key)
+	}
+	if same && differ(kinds, s.Kinds) && (types == "" || s.Types == "") {
+		slog.Warn("kafka: the primary key has another type. Unless an integer has become a text or the reverse, "+
+			"events now miss their rows: "+snapshotAnew, "topic", r.topic, "was", s.Kinds, "is", kinds)
+	}
+	if same {
+		types, kinds = cmp.Or(types, s.Types), cmp.Or(kinds, s.Kinds)
 	}
 	if columns == nil {
 		columns = s.Columns
 	}
-	if !same || !slices.Equal(columns, s.Columns) {
-		s.Key, s.Columns = key, columns
+	if !same || !slices.Equal(columns, s.Columns) || types != s.Types || kinds != s.Kinds {
+		s.Key, s.Columns, s.Types, s.Kinds = key, columns, types, kinds
 		r.settle()
 	}
 	return true

@@ -151,12 +151,13 @@ func (e fieldsError) BadFields() []string { return e.fields }
 
 // Identity returns the values of a key's columns, in the order of their names.
 func (d *decoder) Identity(ctx context.Context, id, key []byte) (identity []byte, err error) {
-	_, value, err := d.read(ctx, id, key)
+	schema, value, err := d.read(ctx, id, key)
 	columns, ok := value.(map[string]any)
 	if err != nil || !ok {
 		return nil, cmp.Or(err, errors.New("it has no columns: give the connector the same converter for keys and values"))
 	}
 	d.last.key = namesOf(columns, d.last.key)
+	d.last.keySchema, d.last.keyValues = schema, columns
 	for _, name := range d.last.key {
 		identity = strconv.AppendQuote(identity, fmt.Sprint(columns[name]))
 	}
