@@ -3,7 +3,10 @@ package kafka
 import (
 	"context"
 	"errors"
+	"fmt"
+	"hash/fnv"
 	"math"
+	"reflect"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/gather"
@@ -92,8 +95,16 @@ func (m mirror[T]) open(task bolt.Task, core *sink.Writer) (sink.Conn, error) {
 		return nil, err
 	}
 	o.rows = out.(*output[T])
-	o.copyKeeper = &copyKeeper{txn: &o.rows.txn, writer: core, task: task}
+	o.copyKeeper = &copyKeeper{txn: &o.rows.txn, writer: core, task: task, form: m.form()}
 	return o, nil
+}
+
+// form returns a sum of what is known about how a row becomes a record. The sum does not see into functions.
+func (m mirror[T]) form() uint32 {
+	sum := fnv.New32a()
+	describeType(sum, reflect.TypeFor[T](), nil)
+	fmt.Fprintf(sum, "%T %v %v", m.of.format, m.of.headers != nil, m.of.time != nil)
+	return sum.Sum32() | 1
 }
 
 type mirrorOutput[T any] struct {

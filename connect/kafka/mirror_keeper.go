@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,6 +32,7 @@ type copyKeeper struct {
 	txn    *txnWriter
 	writer *sink.Writer
 	task   bolt.Task
+	form   uint32 // this program's; see ledger
 
 	added, queued, batch []written
 
@@ -42,6 +44,8 @@ type copyKeeper struct {
 	held     holdings // what the open round has not met yet; nil unless it is compared with the topic
 	follows  bool     // that round is not the mirror's first
 	records  []outgoing
+	// deleted has the keys whose tombstones a doubt has held back. They are the mirror's, whoever else writes there.
+	deleted map[string]bool
 
 	why     string // of a doubt that users have not been told
 	doubted time.Time
@@ -55,6 +59,8 @@ const (
 	askEvery = time.Second
 	// unanswered is how long a mirror is in doubt before that is an alert.
 	unanswered = time.Minute
+	// unrenewed is how long it asks for the rows only to write them in another form.
+	unrenewed = time.Hour
 )
 
 // Claim implements sink.Conn.
@@ -73,11 +79,18 @@ func (k *copyKeeper) Claim(ctx context.Context) (string, error) {
 	defer k.mu.Unlock()
 	k.topic = k.txn.topic + "/" + topicID(t.TopicID).String()
 	k.position, k.ledger = parseLedger(stored)
+	l := &k.ledger
+	if l.Renews {
+		l.Asks, l.Renews = 0, false
+	}
+	l.Form = cmp.Or(l.Form, k.form)
 	switch {
-	case k.ledger.Asks != 0, k.ledger.Sweeps:
+	case l.Asks != 0, l.Sweeps:
 		k.doubt("an earlier comparison has not ended")
-	case k.ledger.Holder != "" && !k.holds():
+	case l.Holder != "" && !k.holds():
 		k.doubt("it is another topic, or was recreated")
+	case l.Form != k.form:
+		l.Asks, l.Renews, k.doubted = rand.Uint64()|1, true, time.Now()
 	}
 	return k.position, nil
 }
@@ -125,18 +138,25 @@ func (k *copyKeeper) begin(ctx context.Context, w *written, committed ledger) er
 		l.Repeats = true
 		return nil
 	}
+	for i := range k.records {
+		k.holdBack(&k.records[i])
+	}
 	k.dropRecords() // the topic does not have them yet, and the table supersedes them
 	*l = committed
 	held, err := readHoldings(ctx, k.txn.config, k.txn.topic)
 	if bolt.IsPermanent(err) || errors.Is(err, kerr.TopicAuthorizationFailed) {
 		k.warnUnread(err)
+		held = holdings{}
+		for key := range k.deleted {
+			held[key] = holding{}
+		}
 	} else if err != nil {
 		return err
 	}
 	// Others may write to the topic too. Its keys are the mirror's only if it has as many as the mirror has left there.
 	k.follows = l.Holder != "" || l.Asks != 0
 	owns := k.holds() && int64(len(held)) == l.Count
-	*l = ledger{Holder: k.topic}
+	*l = ledger{Holder: k.topic, Form: k.form}
 	if len(held) == 0 {
 		held = nil
 	}
@@ -145,6 +165,17 @@ func (k *copyKeeper) begin(ctx context.Context, w *written, committed ledger) er
 	}
 	k.held = held
 	return nil
+}
+
+// holdBack notes a record that is not written, if it is a tombstone.
+func (k *copyKeeper) holdBack(r *outgoing) {
+	if r.key == nil || r.value != nil {
+		return
+	}
+	if k.deleted == nil {
+		k.deleted = map[string]bool{}
+	}
+	k.deleted[string(r.key)] = true
 }
 
 func (k *copyKeeper) warnUnread(err error) {
@@ -158,8 +189,10 @@ func (k *copyKeeper) warnUnread(err error) {
 func (k *copyKeeper) apply(w *written) {
 	l := &k.ledger
 	switch {
-	case l.Asks != 0:
+	case l.Asks != 0 && !l.Renews:
+		k.holdBack(&w.record)
 	case !k.holds() || l.Serial != 0 && w.serial != l.Serial+1:
+		k.holdBack(&w.record)
 		k.doubt("it was not left so by the rounds before")
 	case w.op == table.Commit:
 		k.endRound(w.rows)
@@ -187,15 +220,19 @@ func (k *copyKeeper) apply(w *written) {
 func (k *copyKeeper) endRound(rows int64) {
 	l := &k.ledger
 	if l.Sweeps {
-		for key := range k.held {
-			k.records = append(k.records, outgoing{topic: k.txn.topic, key: []byte(key), millis: -1})
-		}
 		l.Count -= int64(len(k.held))
-	} else if len(k.held) > 0 && k.follows {
+	}
+	for key := range k.held {
+		if l.Sweeps || k.deleted[key] {
+			k.records = append(k.records, outgoing{topic: k.txn.topic, key: []byte(key), millis: -1})
+			delete(k.held, key)
+		}
+	}
+	if len(k.held) > 0 && k.follows {
 		k.writer.Notice(fmt.Sprintf("kafka: topic %s has %d keys that the table does not have. They stay, "+
 			"since others may have written them: to be rid of them, write to a new topic", k.txn.topic, len(k.held)))
 	}
-	k.held, l.Sweeps, l.Repeats = nil, false, false
+	k.held, k.deleted, l.Sweeps, l.Repeats = nil, nil, false, false
 	if l.Count != rows {
 		k.doubt(fmt.Sprintf("it was given %d rows, and should have %d", l.Count, rows))
 	}
@@ -229,7 +266,8 @@ func (k *copyKeeper) doubt(why string) {
 	if k.task.Alias.Index != 0 { // it gets no writes
 		return
 	}
-	k.ledger.Asks, k.ledger.Sweeps, k.ledger.Repeats = rand.Uint64()|1, false, false
+	l := &k.ledger
+	l.Asks, l.Renews, l.Sweeps, l.Repeats = rand.Uint64()|1, false, false, false
 	k.held, k.why, k.doubted = nil, why, time.Now()
 }
 
@@ -242,7 +280,7 @@ func (k *copyKeeper) showDoubt() {
 	}
 	when := ""
 	switch {
-	case k.ledger.Asks == 0:
+	case k.ledger.Asks == 0, k.ledger.Renews:
 	case !rules.Rules(k.task.Rules).MirrorsHeal():
 		when = "drain the job and start it again, since an earlier release began its log"
 	case time.Since(k.doubted) > unanswered:
@@ -272,6 +310,11 @@ func (k *copyKeeper) Due() time.Time {
 func (k *copyKeeper) Tend(ctx context.Context) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	if k.ledger.Renews && time.Since(k.doubted) > unrenewed {
+		k.ledger.Asks, k.ledger.Renews = 0, false
+		k.writer.Notice(fmt.Sprintf("kafka: topic %s has rows in an earlier type or format, and the job has not sent "+
+			"them again: start with --drop-state %s-rows", k.txn.topic, k.writer.Step()))
+	}
 	return k.store(ctx, k.position)
 }
 
@@ -279,7 +322,7 @@ func (k *copyKeeper) Tend(ctx context.Context) error {
 func (k *copyKeeper) Settle(context.Context) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.ledger.Asks == 0 {
+	if k.ledger.Asks == 0 || k.ledger.Renews {
 		return nil
 	}
 	return bolt.Permanent(fmt.Errorf("kafka: topic %s may differ from the job's rows, and the input has ended: "+

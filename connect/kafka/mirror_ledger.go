@@ -18,6 +18,10 @@ type ledger struct {
 	Serial int64  `json:"serial,omitempty"` // of the last Write; 0 if it is unknown
 	// Asks is not 0 while the mirror is in doubt. It then passes over all writes, and waits for the whole table.
 	Asks uint64 `json:"asks,omitempty"`
+	// Renews tells that it asks only since Form is not the program's. The rows are right, so it takes writes meanwhile.
+	Renews bool `json:"renews,omitempty"`
+	// Form stands for the type and the format in which the topic has all rows; 0 if they are unknown.
+	Form uint32 `json:"form,omitempty"`
 	// Sweeps tells that the open round will end with tombstones for keys that only the task's memory has.
 	Sweeps bool `json:"sweeps,omitempty"`
 	// Repeats tells that the open round is the whole table, which the topic has already.

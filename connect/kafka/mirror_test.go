@@ -23,6 +23,7 @@ import (
 	"github.com/askback/askback/format"
 	"github.com/askback/askback/internal/testkit/kafkatest"
 	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/table"
 )
@@ -121,8 +122,18 @@ func TestMirrorReconciles(t *testing.T) {
 		"older savepoint": "savepoint", "older log": "log", "dropped rows": "rows", "afresh": "afresh",
 		"lost position": "position", "shared topic": "shared",
 	}
-	sideBySide(t, cases, func(t *testing.T, how string) {
-		b := kafkatest.Fake(t, kafkatest.Options{})
+	sideBySide(t, cases, reconciles(kafkatest.Fake))
+}
+
+func TestMirrorReconcilesOnKafka(t *testing.T) {
+	suite.System(t)
+	t.Parallel()
+	reconciles(kafkatest.Real)(t, "savepoint")
+}
+
+func reconciles(broker func(testing.TB, kafkatest.Options) *kafkatest.Broker) func(*testing.T, string) {
+	return func(t *testing.T, how string) {
+		b := broker(t, kafkatest.Options{})
 		from, to, positions := b.Topic(1, compact), b.Topic(2), b.Topic(1, compact)
 		var job askback.Job
 		r := newReading[string](t)
@@ -157,9 +168,8 @@ func TestMirrorReconciles(t *testing.T) {
 			r.more = []askback.Option{askback.WithDropState("out-rows")}
 		case "afresh":
 			r.dir, sink = t.TempDir(), sink.TakeOver()
-		case "position": // nothing tells whose the keys are
+		case "position": // nothing tells whose the keys are, but the job has deleted this one
 			b.Delete(positions)
-			want["goes"] = "1"
 		case "shared":
 			putRows(b, to, 0, "foreign=1")
 			r.more = []askback.Option{askback.WithDropState("out-rows")}
@@ -170,7 +180,45 @@ func TestMirrorReconciles(t *testing.T) {
 		delete(want, "same")
 		mirrors(r, b, to, want)
 		r.stop()
-	})
+	}
+}
+
+// Rows whose records a deploy changes are written again, though the rows themselves stay.
+func TestMirrorRenewsRecords(t *testing.T) {
+	t.Parallel()
+	type (
+		short struct {
+			Key  string `json:"-"`
+			Name string `json:"n,omitempty"`
+		}
+		long struct {
+			Key  string `json:"-"`
+			Name string `json:"name,omitempty"`
+		}
+	)
+	b := kafkatest.Fake(t, kafkatest.Options{})
+	from, to := b.Topic(1, compact), b.Topic(1)
+	putRows(b, from, 0, "a=1", "b=1", "same=")
+	putRows(b, to, 0, "foreign=1")
+	r := newReading[string](t)
+	before := func() *stream.Topology {
+		return mirroringAs(b, from, to, func(r textRow) short { return short{r.Key, r.Value} }, func(s short) string { return s.Key })
+	}
+	mirrors(r.launch(before()), b, to, map[string]string{"a": `{"n":"1"}`, "b": `{"n":"1"}`, "same": "{}", "foreign": "1"})
+	r.stop()
+	putRows(b, from, 0, "b")
+	r.launch(mirroringAs(b, from, to, func(r textRow) long { return long{r.Key, r.Value} }, func(l long) string { return l.Key }))
+	mirrors(r, b, to, map[string]string{"a": `{"name":"1"}`, "same": "{}", "foreign": "1"})
+	r.stop()
+	mirrors(r.launch(before()), b, to, map[string]string{"a": `{"n":"1"}`, "same": "{}", "foreign": "1"})
+	r.stop()
+}
+
+func mirroringAs[T any](b *kafkatest.Broker, from, to string, as func(textRow) T, key func(T) string) *stream.Topology {
+	top := stream.New("mirroring")
+	rows := table.Map(kafka.Table(top, "rows", configOf(b), format.Text(), from), "as", as)
+	table.To(rows, "out", kafka.Mirror(kafka.Sink(configOf(b), format.JSON[T](), to).Key(key)))
+	return top
 }
 
 // A mirror that may only write to its topic writes all rows.

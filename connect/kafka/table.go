@@ -78,7 +78,7 @@ func KeyedTable[K, V any](t *stream.Topology, name string, config Config, keys f
 		}, nil
 	}
 	s := &settings{config: config, format: source.FormatOf(values), with: with}
-	return tableOf[Row[K, V]](t, name, newLoader(s, name+"-topic", topic, reflect.TypeFor[Row[K, V]](), options))
+	return tableOf[Row[K, V]](t, name, newLoader(s, name, topic, reflect.TypeFor[Row[K, V]](), options))
 }
 
 // Debezium returns the table whose change events Debezium writes to a topic. The format is
@@ -110,7 +110,7 @@ func Debezium[T any](t *stream.Topology, name string, config Config, f format.Fo
 		}, nil
 	}
 	s := &settings{config: config, format: source.FormatOf(f), with: with}
-	l := newLoader(s, name+"-topic", topic, reflect.TypeFor[T](), options)
+	l := newLoader(s, name, topic, reflect.TypeFor[T](), options)
 	l.changes = true
 	return tableOf[T](t, name, l)
 }

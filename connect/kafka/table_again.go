@@ -2,9 +2,13 @@ package kafka
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"log/slog"
 	"slices"
 	"time"
+
+	"github.com/askback/askback/bolt"
 )
 
 // readAgain decides what becomes of the earlier load, whose records this program may decode to other rows.
@@ -38,14 +42,14 @@ func (r *tableReader) readAgain(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	// The topic's policy does not tell: it may have been another when the records were deleted.
 	expired := slices.ContainsFunc(ids, func(id partitionID) bool { return firsts[id] > 0 })
-	if expired || was.Patched {
+	if was.Patched {
 		if err := r.askRetention(ctx); err != nil {
 			return err
 		}
 	}
 	r.earlier = nil
-	expired = expired && r.keeps.expires
 	compacted := was.Patched && r.keeps.compacts
 	if !expired && !compacted {
 		return nil
@@ -65,6 +69,32 @@ func (r *tableReader) readAgain(ctx context.Context) error {
 		was.Places[i].rewind(firsts[id], ends[id])
 	}
 	return r.resume(was)
+}
+
+// keepDespiteGap is for a table that may have missed tombstones. If the topic has expired rows, another load would lose
+// those. Then it reports true under AcceptLoss, and fails otherwise.
+func (r *tableReader) keepDespiteGap(ctx context.Context, t *track) (bool, error) {
+	if !r.keeps.expires {
+		return false, nil
+	}
+	m, err := r.c.describe(ctx, time.Now().Add(-metadataGap))
+	if err != nil {
+		return false, err
+	}
+	ids := r.partitions(0, len(r.all))
+	firsts, err := r.c.listOffsets(ctx, m, ids, atEarliest, uncommitted)
+	if err != nil || !slices.ContainsFunc(ids, func(id partitionID) bool { return firsts[id] > 0 }) {
+		return false, err
+	}
+	what := fmt.Sprintf("kafka: table %q has been behind in %v for longer than delete.retention.ms, "+
+		"so it may keep rows that were deleted, and the topic no longer has all rows", r.name, t.id)
+	if !r.c.acceptLoss {
+		return false, bolt.Permanent(errors.New(what + ": write all rows to a new topic and read that, " +
+			"or declare kafka.AcceptLoss"))
+	}
+	slog.Warn(what + "; AcceptLoss goes on")
+	t.Fresh = time.Now().UnixMilli()
+	return true, nil
 }
 
 // rewind goes back to the first offset of a partition. A place outside the log stays, for its cursor to report the loss.

@@ -117,7 +117,7 @@ func describeBad(key string, fields []string, cause error) string {
 //
 // The reason and the fields precede the rest of Keep: logs hold edits, so these can gain no field.
 func (r *tableReader) fail(t *track, e *edit, what string, fields []string) {
-	why := fmt.Sprintf("kafka: record %s%d %s", t.prefix, t.head.offset, what)
+	why := fmt.Sprintf("kafka: table %q: record %s%d %s", r.name, t.prefix, t.head.offset, what)
 	e.Op = opPutFail
 	if fields == nil {
 		e.Op = opFail

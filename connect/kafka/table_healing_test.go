@@ -4,10 +4,12 @@ package kafka_test
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/askback/askback"
@@ -27,6 +29,8 @@ func TestTableHeals(t *testing.T) {
 		"start": catchesUpAtEachStart, "bad record": waitsForGoodRecord, "drop": dropsAfterDeploy,
 		"expired": keepsExpiredRows, "unread": missesUnreadRows, "patched": keepsLargeValues,
 		"key": remembersPrimaryKey, "optional": remembersOptionalColumn, "resent": takesResentEvents, "state": findsRowByKey,
+		"pointer": takesPointer, "less": losesField, "misfit": refusesMisfit, "policy": keepsRowsOfEarlierPolicy,
+		"tombstones": keepsExpiredRowsAfterAbsence,
 	}, func(t *testing.T, run func(*testing.T, *kafkatest.Broker)) {
 		run(t, kafkatest.Fake(t, kafkatest.Options{}))
 	})
@@ -124,6 +128,92 @@ func keepsExpiredRows(t *testing.T, b *kafkatest.Broker) {
 	deleteBefore(t, b, topic, 0, 2)
 	putUpdate(b, topic, 3, `"name":"c","city":"y"`)
 	w.of(changeRows[personWithCity](b, topic)).was("{1,a} {2,b}", "{1,a,} {2,b,x} {3,c,y}")
+}
+
+// expiring has a job read two rows of a type, and stop. Retention then deletes the first.
+func expiring[T any](t *testing.T, b *kafkatest.Broker) (w watched, topic string) {
+	topic = b.Topic(1, "cleanup.policy=delete")
+	putUpdate(b, topic, 1, `"cents":0,"name":"a"`)
+	putUpdate(b, topic, 2, `"cents":2,"name":"b"`)
+	w = newWatched(t).of(changeRows[T](b, topic))
+	w.until("it is loaded", func() bool { return len(w.rounds()) > 0 })
+	w.stop()
+	deleteBefore(t, b, topic, 0, 1)
+	return w, topic
+}
+
+type nullableRow struct {
+	ID    int
+	Cents *int
+}
+
+func (r nullableRow) String() string { return fmt.Sprint(r.ID, "|", orNull(r.Cents, strconv.Itoa)) }
+
+// The remedy for a NULL needs no flag, and neither does its rollback once the NULL is gone.
+func takesPointer(t *testing.T, b *kafkatest.Broker) {
+	w, topic := expiring[plainRow](t, b)
+	putUpdate(b, topic, 3, `"cents":null`)
+	w.of(changeRows[plainRow](b, topic)).shows(`table "rows"`, `key "3"`, "column cents", "make the field a pointer")
+	w.stop()
+	w.of(changeRows[nullableRow](b, topic)).becomes("1|0 2|2 3|-")
+	w.stop()
+	w.of(changeRows[plainRow](b, topic)).fails("Cents is nil", "keep the pointer")
+	putUpdate(b, topic, 3, `"cents":3`)
+	w.of(changeRows[nullableRow](b, topic)).becomes("1|0 2|2 3|3")
+	w.stop()
+	putUpdate(b, topic, 2, `"cents":4`)
+	w.of(changeRows[plainRow](b, topic)).becomes("1|0 2|4 3|3")
+}
+
+// The remedy for a dropped column needs no flag.
+func losesField(t *testing.T, b *kafkatest.Broker) {
+	w, topic := expiring[plainRow](t, b)
+	putUpdate(b, topic, 3, `"name":"c"`)
+	w.of(changeRows[plainRow](b, topic)).shows("no column cents")
+	w.stop()
+	w.of(changeRows[struct{ ID int }](b, topic)).becomes("{1} {2} {3}")
+}
+
+// The topic may lack the values of a field that is renamed, or gets an unlike type. So they go only by the user's word.
+func refusesMisfit(t *testing.T, b *kafkatest.Broker) {
+	type (
+		renamed struct {
+			ID     int
+			Amount int `db:"cents"`
+		}
+		textual struct {
+			ID    int
+			Cents string
+		}
+	)
+	w, topic := expiring[plainRow](t, b)
+	w.of(changeRows[renamed](b, topic)).fails("field Cents is gone")
+	w.of(changeRows[textual](b, topic)).fails("--drop-state rows.Cents")
+	w.more = []askback.Option{askback.WithDropState("rows.Cents")}
+	w.of(changeRows[textual](b, topic)).becomes("{1,} {2,2}")
+}
+
+// The topic is made a compacted one after retention has deleted a row.
+func keepsRowsOfEarlierPolicy(t *testing.T, b *kafkatest.Broker) {
+	w, topic := expiring[person](t, b)
+	change := []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("compact")}}
+	must.Get(b.Admin().AlterTopicConfigs(t.Context(), change, topic))
+	w.of(changeRows[personWithCity](b, topic)).was("{1,a} {2,b}", "{1,a,} {2,b,}")
+}
+
+// The table may have missed tombstones, but another load would lose the row that retention has deleted.
+func keepsExpiredRowsAfterAbsence(t *testing.T, b *kafkatest.Broker) {
+	topic := b.Topic(1, "cleanup.policy=compact,delete")
+	putRows(b, topic, 0, "a=1", "b=1", "c=1")
+	w := newWatched(t).topic(b, topic).becomes("a=1 b=1 c=1")
+	w.stop()
+	deleteBefore(t, b, topic, 0, 1)
+	putRows(b, topic, 0, "d=1", "c=2", "c=3", "e=1")
+	change := []kadm.AlterConfig{{Name: "delete.retention.ms", Value: new("1")}}
+	must.Get(b.Admin().AlterTopicConfigs(t.Context(), change, topic))
+	b.Fake.Compact()
+	w.topic(b, topic).fails("may keep rows that were deleted", "kafka.AcceptLoss")
+	w.topic(b, topic, kafka.AcceptLoss).becomes("a=1 b=1 c=3 d=1 e=1")
 }
 
 func missesUnreadRows(t *testing.T, b *kafkatest.Broker) {

@@ -19,6 +19,7 @@ import (
 // clear and the end of a transaction concern all of Kafka's.
 type loader struct {
 	set         *settings
+	name        string // of the table
 	step, topic string
 	layout      uint32 // of the rows
 	ends, drops bool
@@ -28,12 +29,13 @@ type loader struct {
 // wholeTopic names that partition.
 const wholeTopic = "topic"
 
-func newLoader(s *settings, step, topic string, row reflect.Type, options []TableOption) *loader {
+func newLoader(s *settings, name, topic string, row reflect.Type, options []TableOption) *loader {
+	step := name + "-topic"
 	s.topics, s.compacted, s.acceptLoss = []string{topic}, true, slices.Contains(options, AcceptLoss)
 	s.orElse = "; to load the table from what the topic has now, start with --drop-state " + step
 	sum := fnv.New32a()
 	describeType(sum, row, nil)
-	l := &loader{set: s, step: step, topic: topic, layout: sum.Sum32()}
+	l := &loader{set: s, name: name, step: step, topic: topic, layout: sum.Sum32()}
 	l.ends, l.drops = slices.Contains(options, Bounded), slices.Contains(options, DropUndecodable)
 	return l
 }

@@ -382,6 +382,10 @@ func (r *tableReader) passGap(ctx context.Context, t *track, high int64) error {
 		return bolt.Permanent(fmt.Errorf("kafka: the table has been loading for longer than the delete.retention.ms of topic %s, %v, so it may miss tombstones: raise that setting",
 			r.topic, r.keeps.tombstones))
 	}
+	keeps, err := r.keepDespiteGap(ctx, t)
+	if keeps || err != nil {
+		return err
+	}
 	slog.Warn("kafka: the table has been behind for longer than delete.retention.ms and may have missed tombstones, so it is loaded again", "partition", t.id.String())
 	return errReload
 }

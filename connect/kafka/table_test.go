@@ -123,6 +123,7 @@ func TestTableOfTopicOnKafka(t *testing.T) {
 	t.Parallel()
 	sideBySide(t, map[string]func(*testing.T, *kafkatest.Broker){
 		"loads": loadsFirst, "empty": loadsEmptyTopic, "bounded": endsWhenLoaded, "moved": mergesMovedKeys, "retention": refusesExpiredRows,
+		"start": catchesUpAtEachStart, "pointer": takesPointer, "policy": keepsRowsOfEarlierPolicy,
 	}, func(t *testing.T, run func(*testing.T, *kafkatest.Broker)) {
 		run(t, kafkatest.Real(t, kafkatest.Options{}))
 	})

@@ -42,6 +42,8 @@ type Table struct {
 	Homes *keyed.Homes
 	// Copied marks a table OfTask that is alike in all tasks.
 	Copied bool
+	// Follows is that of shape.Target.
+	Follows bool
 
 	// Rows is the map with one row for each entry. Such a table is copied while the task works
 	// (docs/design/savepoints.md).

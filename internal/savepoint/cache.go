@@ -30,7 +30,7 @@ func (s *Declared) takesAll(old *Step) bool {
 			continue
 		}
 		fit := s.Fit(t.Name, form.Tagged(t.Tags), func(string) bool { return false })
-		if fit != nil && len(fit.Misfits)+len(fit.Narrowed) > 0 {
+		if fit != nil && (fit.Followed || len(fit.Misfits)+len(fit.Narrowed) > 0) {
 			return false
 		}
 	}

@@ -21,6 +21,9 @@ type Target struct {
 	ShapeOf     func(reflect.Type) *Shape // as the encoding of the stored values sees a type
 	Conversions []Conversion
 	Drops       func(path string) bool // reports whether the user gives up a field that cannot be kept
+	// Follows tells that the values follow a table elsewhere, whose columns come to allow NULL or are dropped.
+	// A part may then become a pointer or cease to be one, and a field may go unless another has come.
+	Follows bool
 }
 
 // A Fit tells what becomes of the values of a form in a target. Paths are the names of fields as users know them,
@@ -31,6 +34,7 @@ type Fit struct {
 	Narrowed       []Misfit    // numbers that fit if their values do, as after the rollback of a widening
 	Renamed        [][2]string // the old and new paths of fields that only their stored tags identify
 	Converted      []Conversion
+	Followed       bool     // some part fits only by Target.Follows
 	Misfits        []Misfit // if there are any, no value can be read
 
 	form Form
@@ -52,7 +56,16 @@ type setter func(v any, p unsafe.Pointer) error
 func (f Form) Fit(to Target) *Fit {
 	fit := &Fit{form: f}
 	fit.set = matcher{to, fit, false}.match(f.Shape, to.ShapeOf(to.Type), "")
-	return fit
+	gone := func(path string) bool {
+		return slices.ContainsFunc(fit.Misfits, func(m Misfit) bool { return m.Path == path && m.Now == nil })
+	}
+	if !to.Follows || len(fit.Misfits) == 0 || len(fit.Added) > 0 { // a new field may be an old one, renamed
+		return fit
+	}
+	without, drops := &Fit{form: f, Followed: true}, to.Drops
+	to.Drops = func(path string) bool { return gone(path) || drops(path) }
+	without.set = matcher{to, without, false}.match(f.Shape, to.ShapeOf(to.Type), "")
+	return without
 }
 
 // Read reads a stored value into the zero value at p, and shares nothing with src.
@@ -84,6 +97,14 @@ func (m matcher) match(was, now *Shape, path string) setter {
 	case b.within(a):
 		m.fit.Narrowed = append(m.fit.Narrowed, Misfit{Path: path, Was: was, Now: now})
 		return setNarrowed(t, path)
+	case m.Follows && !m.inKey && now.Kind == Pointer && was.Kind != Pointer && !m.Drops(path):
+		m.fit.Followed = true
+		m.fit.Widened = append(m.fit.Widened, Misfit{Path: path, Was: was, Now: now})
+		return setBehindPointer(t, m.match(was, now.Elem, path))
+	case m.Follows && !m.inKey && was.Kind == Pointer && now.Kind != Pointer:
+		m.fit.Followed = true
+		m.fit.Narrowed = append(m.fit.Narrowed, Misfit{Path: path, Was: was, Now: now})
+		return setUnlessNil(t, path, m.match(was.Elem, now, path))
 	case was.Kind != now.Kind || was.Len != now.Len || !slices.Equal(ours(was), ours(now)):
 		m.misfit(Misfit{Path: path, Was: was, Now: now})
 		return nil
@@ -277,12 +298,30 @@ func setMap(t reflect.Type, key, elem setter) setter {
 }
 
 func setPointer(t reflect.Type, elem setter) setter {
+	set := setBehindPointer(t, elem)
 	return func(v any, p unsafe.Pointer) error {
 		if v == nil {
 			return nil
 		}
+		return set(v, p)
+	}
+}
+
+func setBehindPointer(t reflect.Type, elem setter) setter {
+	return func(v any, p unsafe.Pointer) error {
 		at := reflect.New(t.Elem()).UnsafePointer()
 		*(*unsafe.Pointer)(p) = at
 		return elem(v, at)
+	}
+}
+
+// setUnlessNil returns the setter of a t from what a pointer has pointed to.
+func setUnlessNil(t reflect.Type, path string, elem setter) setter {
+	return func(v any, p unsafe.Pointer) error {
+		if v == nil {
+			return fmt.Errorf("the stored value%s is nil, which does not fit %v: "+
+				"keep the pointer, or convert it with stream.Convert", path, t)
+		}
+		return elem(v, p)
 	}
 }

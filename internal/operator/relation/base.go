@@ -59,7 +59,9 @@ func (s *base) prepare(ctx bolt.Context) error {
 		return err
 	}
 	begun := func() int64 { return number(s.kept, keyBegun, 0) }
-	s.x.Exports(s.rows.ByKey("rows"), operator.Number(keyBegun, begun, func(n int64) { s.kept.Put(keyBegun, max(n, begun())) }))
+	rows := s.rows.ByKey("rows")
+	rows.Follows = s.Complete
+	s.x.Exports(rows, operator.Number(keyBegun, begun, func(n int64) { s.kept.Put(keyBegun, max(n, begun())) }))
 	return nil
 }
 
