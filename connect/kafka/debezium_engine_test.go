@@ -140,6 +140,9 @@ func histories() map[string]history {
 		"wider_anew":   equal(widen, update, `TRUNCATE @`, `INSERT INTO @ VALUES (1, 300, 8)`, update),
 		"other_key": loud(equal(`ALTER TABLE @ DROP CONSTRAINT @_pkey, ADD PRIMARY KEY (tenant)`,
 			`DELETE FROM @ WHERE id = 1`), "primary key [tenant]"),
+		"text_key": {plain, []string{`ALTER TABLE @ ALTER id TYPE text`, update},
+			rowsAs[centsRow], `SELECT cents::text FROM @`, nil},
+		"longer_key": equal(`ALTER TABLE @ ALTER id TYPE bigint`, update),
 		"renamed_key": {plain, []string{`ALTER TABLE @ RENAME id TO number`, `DELETE FROM @ WHERE number = 1`, update},
 			rowsAs[centsRow], `SELECT cents::text FROM @`, nil},
 

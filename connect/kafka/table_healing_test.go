@@ -30,7 +30,7 @@ func TestTableHeals(t *testing.T) {
 		"expired": keepsExpiredRows, "unread": missesUnreadRows, "patched": keepsLargeValues,
 		"key": remembersPrimaryKey, "optional": remembersOptionalColumn, "resent": takesResentEvents, "state": findsRowByKey,
 		"pointer": takesPointer, "less": losesField, "misfit": refusesMisfit, "policy": keepsRowsOfEarlierPolicy,
-		"tombstones": keepsExpiredRowsAfterAbsence,
+		"tombstones": keepsExpiredRowsAfterAbsence, "converted": convertsExpiredRows,
 	}, func(t *testing.T, run func(*testing.T, *kafkatest.Broker)) {
 		run(t, kafkatest.Fake(t, kafkatest.Options{}))
 	})
@@ -191,6 +191,19 @@ func refusesMisfit(t *testing.T, b *kafkatest.Broker) {
 	w.of(changeRows[textual](b, topic)).fails("--drop-state rows.Cents")
 	w.more = []askback.Option{askback.WithDropState("rows.Cents")}
 	w.of(changeRows[textual](b, topic)).becomes("{1,} {2,2}")
+}
+
+func convertsExpiredRows(t *testing.T, b *kafkatest.Broker) {
+	type textual struct {
+		ID    int
+		Cents string
+	}
+	w, topic := expiring[plainRow](t, b)
+	w.of(func(top *stream.Topology) table.Table[string] {
+		rows := changeRows[textual](b, topic)(top)
+		stream.Convert(top, "rows", func(r plainRow) (textual, error) { return textual{r.ID, strconv.Itoa(r.Cents)}, nil })
+		return rows
+	}).becomes("{1,0} {2,2}")
 }
 
 // The topic is made a compacted one after retention has deleted a row.

@@ -51,8 +51,9 @@ type Engine struct {
 }
 
 // Start runs an engine until the test ends. It takes a snapshot of all tables, and then follows them.
-// Its settings are the defaults, but that it sends truncates. The server must be one of pgtest.StartLogical.
-func Start(t testing.TB, pg *pgtest.Server) *Engine {
+// Its settings are the defaults, but that it sends truncates, and for those given as name=value. The server must be one
+// of pgtest.StartLogical. A second engine needs another slot.name.
+func Start(t testing.TB, pg *pgtest.Server, settings ...string) *Engine {
 	t.Helper()
 	suite.Uses(t, "Java")
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
@@ -70,6 +71,7 @@ func Start(t testing.TB, pg *pgtest.Server) *Engine {
 		"offset.storage=org.apache.kafka.connect.storage.MemoryOffsetBackingStore", "plugin.name=pgoutput",
 		"database.hostname=127.0.0.1", "database.port="+relay(t, pg), "database.user=askback", "database.dbname=postgres",
 		"database.sslmode=disable", "skipped.operations=none", "poll.interval.ms=50")
+	cmd.Args = append(cmd.Args, settings...)
 	cmd.Stderr = &said
 	input, err := cmd.StdinPipe() // the engine ends with it, so also if this process is killed
 	must.Do(t, err)
