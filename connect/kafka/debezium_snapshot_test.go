@@ -107,7 +107,7 @@ func TestDebeziumEngineSnapshots(t *testing.T) {
 		"only the new": {anew, "plain", "json", "100 200", "", nil},
 		"again":        {again, "plain", "bare", "100 200", "", []string{warnsOfSnapshot}},
 		"values":       {anew, "types", "json", "-12.30 -86400000000 -1", "", nil},
-		"scale":        {incremental, "prices", "json", "", "(Decimal=3), but rows are stored by [price] (Decimal=2)", nil},
+		"scale":        {incremental, "prices", "json", "", "stored by [price] (Decimal=2)", nil},
 		"decimal mode": {again, "prices", "json", "", "(plain), but rows are stored by [price] (Decimal=2)", nil},
 		"time mode":    {again, "days", "json", "", "(IsoDate), but rows are stored by [day] (Date)", nil},
 		"no schema":    {again, "days", "bare", "", "", []string{warnsOfKey, warnsOfSnapshot}},

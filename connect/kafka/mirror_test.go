@@ -202,15 +202,19 @@ func TestMirrorRenewsRecords(t *testing.T) {
 	putRows(b, to, 0, "foreign=1")
 	r := newReading[string](t)
 	before := func() *stream.Topology {
-		return mirroringAs(b, from, to, func(r textRow) short { return short{r.Key, r.Value} }, func(s short) string { return s.Key })
+		as := func(r textRow) short { return short{r.Key, r.Value} }
+		return mirroringAs(b, from, to, as, func(s short) string { return s.Key })
 	}
-	mirrors(r.launch(before()), b, to, map[string]string{"a": `{"n":"1"}`, "b": `{"n":"1"}`, "same": "{}", "foreign": "1"})
+	want := map[string]string{"a": `{"n":"1"}`, "b": `{"n":"1"}`, "same": "{}", "foreign": "1"}
+	mirrors(r.launch(before()), b, to, want)
 	r.stop()
 	putRows(b, from, 0, "b")
-	r.launch(mirroringAs(b, from, to, func(r textRow) long { return long{r.Key, r.Value} }, func(l long) string { return l.Key }))
+	delete(want, "b")
+	as := func(r textRow) long { return long{r.Key, r.Value} }
+	r.launch(mirroringAs(b, from, to, as, func(l long) string { return l.Key }))
 	mirrors(r, b, to, map[string]string{"a": `{"name":"1"}`, "same": "{}", "foreign": "1"})
 	r.stop()
-	mirrors(r.launch(before()), b, to, map[string]string{"a": `{"n":"1"}`, "same": "{}", "foreign": "1"})
+	mirrors(r.launch(before()), b, to, want)
 	r.stop()
 }
 

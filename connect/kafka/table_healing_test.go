@@ -54,7 +54,10 @@ func catchesUpAtEachStart(t *testing.T, b *kafkatest.Broker) {
 	customers, orders := b.Topic(2, compact), b.Topic(1)
 	r := newReading[string](t)
 	var want []string
-	for start := range 3 {
+	for start := range 4 {
+		if start == 2 { // so the last start recomputes nothing
+			r.more = []askback.Option{askback.WithVersion("1")}
+		}
 		var rows []string
 		for i := range 5000 { // more than one transaction of a table that has caught up
 			rows = append(rows, fmt.Sprint(start, "-", i, "=name"))
@@ -201,7 +204,9 @@ func convertsExpiredRows(t *testing.T, b *kafkatest.Broker) {
 	w, topic := expiring[plainRow](t, b)
 	w.of(func(top *stream.Topology) table.Table[string] {
 		rows := changeRows[textual](b, topic)(top)
-		stream.Convert(top, "rows", func(r plainRow) (textual, error) { return textual{r.ID, strconv.Itoa(r.Cents)}, nil })
+		stream.Convert(top, "rows", func(r plainRow) (textual, error) {
+			return textual{r.ID, strconv.Itoa(r.Cents)}, nil
+		})
 		return rows
 	}).becomes("{1,0} {2,2}")
 }

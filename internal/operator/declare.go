@@ -79,6 +79,8 @@ func (x *Instance) rehearse(s *step) (err error) {
 }
 
 func (s *step) fit(t *Table, stored shape.Form, drops func(path string) bool) *shape.Fit {
-	shapes := codec.Shapes(stored.Encoding, t.Type)
-	return stored.Fit(shape.Target{Type: t.Type, ShapeOf: shapes, Conversions: s.Conversions, Drops: drops, Follows: t.Follows})
+	return stored.Fit(shape.Target{
+		Type: t.Type, ShapeOf: codec.Shapes(stored.Encoding, t.Type),
+		Conversions: s.Conversions, Drops: drops, Follows: t.Follows,
+	})
 }

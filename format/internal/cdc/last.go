@@ -86,8 +86,8 @@ func reuse(known string, text []byte) string {
 	return string(text)
 }
 
-// Snapshot returns a number that is the same for the rows of one snapshot, if the last event is such a row. Otherwise it
-// returns 0, also for an incremental snapshot, which Debezium takes while it follows the log.
+// Snapshot returns a number that is the same for the rows of one snapshot, if the last event is such a row.
+// Otherwise it returns 0, also for an incremental snapshot, which Debezium takes while it follows the log.
 func (d *decoder) Snapshot() uint32 {
 	l := &d.last
 	source, _ := l.envelope["source"].(map[string]any)
