@@ -19,6 +19,7 @@ import (
 // clear and the end of a transaction concern all of Kafka's.
 type loader struct {
 	set         *settings
+	name        string // of the table
 	step, topic string
 	layout      uint32 // of the rows
 	ends, drops bool
@@ -28,12 +29,13 @@ type loader struct {
 // wholeTopic names that partition.
 const wholeTopic = "topic"
 
-func newLoader(s *settings, step, topic string, row reflect.Type, options []TableOption) *loader {
+func newLoader(s *settings, name, topic string, row reflect.Type, options []TableOption) *loader {
+	step := name + "-topic"
 	s.topics, s.compacted, s.acceptLoss = []string{topic}, true, slices.Contains(options, AcceptLoss)
 	s.orElse = "; to load the table from what the topic has now, start with --drop-state " + step
 	sum := fnv.New32a()
 	describeType(sum, row, nil)
-	l := &loader{set: s, step: step, topic: topic, layout: sum.Sum32()}
+	l := &loader{set: s, name: name, step: step, topic: topic, layout: sum.Sum32()}
 	l.ends, l.drops = slices.Contains(options, Bounded), slices.Contains(options, DropUndecodable)
 	return l
 }
@@ -103,6 +105,8 @@ type place struct {
 	Fresh int64 `json:"fresh"`           // when it had last read all that there was, in Unix milliseconds
 	Doubt int64 `json:"doubt,omitempty"` // a record before this offset may follow one of its key that was missed
 	Seen  int64 `json:"seen,omitempty"`  // the table has had the records before this offset, which are read again
+	// Origin tells what has given the last row: a snapshot, by its number, or fromLog. It is 0 before the first.
+	Origin uint32 `json:"origin,omitempty"`
 }
 
 type move struct {
