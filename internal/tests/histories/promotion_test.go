@@ -12,6 +12,9 @@ func (h *history) startPair() {
 	h.standby = h.primary.Standby("hot_standby_feedback=on")
 	h.sourceDSN = h.primary.DSNOr(h.standby) + " target_session_attrs=primary"
 	h.source = h.open(h.primary.DSN())
+	// A standby takes no slot that is older than all its others. Without this one it would wait for the job's to advance.
+	h.exec(h.source, "SELECT pg_create_logical_replication_slot('oldest', 'pgoutput', failover => true)")
+	h.syncSlots(h.open(h.standby.DSN()), " FROM pg_replication_slots")
 }
 
 // promote replaces the source by its standby. That may lack the slot, or the last writes.
@@ -20,7 +23,7 @@ func (h *history) promote() {
 	hasSlot, lacksWrites := h.r.IntN(3) > 0, h.r.IntN(3) == 0
 	if hasSlot {
 		h.resume()
-		h.syncSlot(standby)
+		h.syncSlots(standby, h.slot())
 		h.write()
 	}
 	if h.r.IntN(4) == 0 {
@@ -39,17 +42,12 @@ func (h *history) promote() {
 	h.source, h.primary, h.standby = standby, nil, nil
 }
 
-// syncSlot waits until the standby would keep the job's slot.
-func (h *history) syncSlot(standby *sql.DB) {
-	h.tell("copy the slot to the standby")
+// syncSlots waits until the standby would keep a slot.
+func (h *history) syncSlots(standby *sql.DB, fromSlot string) {
 	h.until(func() string {
-		h.exec(h.source, "SELECT pg_log_standby_snapshot()") // so the slot catches up with the standby
 		h.awaitReplay(standby)
-		failure := ask(standby, "SELECT pg_sync_replication_slots()")
-		if unless(standby, "SELECT synced AND NOT temporary"+h.slot()) == "" {
-			return ""
-		}
-		return "the standby does not take " + ask(h.source, "SELECT to_json(pg_replication_slots)"+h.slot()) + failure + ask(h.source, "SELECT pg_current_wal_lsn()::text || pg_current_snapshot()")
+		ask(standby, "SELECT pg_sync_replication_slots()") // it fails while a slot is being made
+		return unless(standby, "SELECT synced AND NOT temporary"+fromSlot)
 	})
 }
 
