@@ -5,6 +5,7 @@ import (
 
 	"github.com/askback/askback/internal/codec/lane"
 	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/operator/relation"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
 )
@@ -28,6 +29,7 @@ func To[T any](in Stream[T], name string, to Sink[T]) *SinkStep[T] {
 	if keyed, ok := to.(KeyedSink[T]); ok && keyed.NewKey() != nil {
 		n.sinkKey = sinkKey(keyed)
 	}
+	_, n.state.Cache = to.(relation.Asker)
 	n.to = to
 	n.writer = func() any { return to.New() }
 	n.make = func(x site) *operator.Part {

@@ -12,6 +12,8 @@ type Stored struct {
 	Point bool
 	// Backups is set if the job's schedule has written files. They count only without a log.
 	Backups bool
+	// Cache is set if the log has only state that its job can get again, and output that it can correct.
+	Cache bool
 }
 
 // Wanted is what is to run, and what its user has allowed.
@@ -24,6 +26,10 @@ type Wanted struct {
 	Moves bool
 	// Imports is set if the program can begin from a savepoint.
 	Imports bool
+	// Cache is set if that holds for the program too. A restore then loses and repeats nothing.
+	Cache bool
+	// Failed is set if the program has tried to replay the log, and could not.
+	Failed bool
 	// Restore is the user's word that output may repeat and input be lost.
 	Restore bool
 	// File is set if the user has named a savepoint to begin from. It replaces a log only with Restore.
@@ -109,6 +115,8 @@ func decide(s Stored, w Wanted) Start {
 	switch {
 	case obstacle != "" && exact:
 		return Start{From: FromSavepoint, Why: obstacle}
+	case obstacle != "" && s.Cache && w.Cache && s.Point && w.Imports:
+		return Start{From: FromPoint, Why: obstacle}
 	case obstacle != "":
 		return Start{Why: obstacle}
 	case w.Moves && exact:
@@ -122,7 +130,7 @@ func againstLog(s Stored, w Wanted) Reason {
 	switch {
 	case s.Damaged:
 		return Damaged
-	case w.OtherPlan:
+	case w.OtherPlan || w.Failed:
 		return Changed
 	case w.Edits:
 		return Edited

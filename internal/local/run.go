@@ -38,7 +38,18 @@ import (
 
 // Run implements askback.Run.
 func Run(ctx context.Context, t topology.Topology, c *Config) (*Report, error) {
-	r := &run{opt: c, linger: linger.New(), requests: make(chan *request), ending: make(chan struct{})}
+	r := &run{opt: c}
+	report, err := r.attempt(ctx, t)
+	if !r.refills || ctx.Err() != nil {
+		return report, err
+	}
+	r = &run{opt: c, unreplayed: err}
+	return r.attempt(ctx, t)
+}
+
+// attempt opens the log, runs the topology, and closes all again.
+func (r *run) attempt(ctx context.Context, t topology.Topology) (*Report, error) {
+	r.linger, r.requests, r.ending = linger.New(), make(chan *request), make(chan struct{})
 	r.news, r.snapshotted = make(chan struct{}, 1), make(chan struct{})
 	r.source = inspect.Live(asked{r})
 	r.orders.Store(new(lifecycle.Orders))
@@ -50,7 +61,7 @@ func Run(ctx context.Context, t topology.Topology, c *Config) (*Report, error) {
 	if r.plan, r.strategy, err = Plan(t, r.opt); err != nil {
 		return nil, err
 	}
-	r.deploy = deployOf(r.plan, r.opt.Version)
+	r.deploy, r.isCache = deployOf(r.plan, r.opt.Version), task.IsCache(r.plan)
 	if err := errors.Join(r.checkSchedule(), r.checkLostAgain(), r.checkFile(ctx)); err != nil {
 		return nil, err
 	}
@@ -60,7 +71,9 @@ func Run(ctx context.Context, t topology.Topology, c *Config) (*Report, error) {
 	for _, warning := range r.plan.Warnings() {
 		r.onNotice(slog.LevelWarn, "plan", warning)
 	}
-	err = r.outcome(ctx, r.run(ctx))
+	err = r.run(ctx)
+	r.refills = r.mayRefill(err)
+	err = r.outcome(ctx, err)
 	report := r.report()
 	return report, errors.Join(err, r.close())
 }
@@ -91,7 +104,7 @@ func BuilderOf(t topology.Topology) (*topology.Builder, error) {
 	return b, nil
 }
 
-// run is one call of Run.
+// run is one attempt of Run.
 type run struct {
 	plan     *topology.Plan
 	strategy *strategies.Implementation
@@ -123,6 +136,11 @@ type run struct {
 	coordinator
 	points points
 	rescue
+
+	// See refill.go.
+	isCache    bool  // see task.IsCache
+	refills    bool  // another attempt follows this one
+	unreplayed error // that has ended the attempt before this one
 
 	// See takeover.go.
 	found, own natslog.Label // the log's at the start, and this program's
@@ -221,6 +239,8 @@ func (r *run) open(ctx context.Context) (err error) {
 		err = r.choose(ctx)
 	}
 	if err == nil {
+		point := r.log.Life().Point
+		r.lent.Restored = point != nil && point.Began.Restore
 		var logged []string
 		logged, err = r.log.Tasks(ctx)
 		r.resumes = len(logged) > 0

@@ -52,6 +52,9 @@ func (r *run) choose(ctx context.Context) error {
 	case lifecycle.FromBackup:
 		return r.resumeLost(ctx, f.backups)
 	case lifecycle.FromPoint:
+		if start.Why != lifecycle.Asked {
+			r.tellRefill(start.Why)
+		}
 		return r.restore(ctx)
 	case lifecycle.FromSavepoint:
 		return r.moveFromParting(ctx, f, start.Why)
@@ -74,6 +77,7 @@ func (r *run) gather(ctx context.Context) (*facts, error) {
 		return nil, err
 	}
 	f := &facts{wants: lifecycle.Wanted{Imports: r.drains(), File: r.file != nil, IfLost: lostWords[r.opt.ifLost()]}}
+	f.has.Cache, f.wants.Cache, f.wants.Failed = life.Cache, r.isCache, r.unreplayed != nil
 	f.has.Damaged = life.Damage != "" || r.audited != ""
 	f.has.Log = len(logged) > 0 || life.Instance != "" || f.has.Damaged
 	switch {
@@ -224,6 +228,7 @@ func (r *run) beginEmpty(ctx context.Context) (err error) {
 	}
 	if err == nil {
 		err = r.log.Note(ctx, func(life *natslog.Life) {
+			life.Cache = r.isCache
 			if life.Spent = r.spend(life.Spent); r.keepsPoints() {
 				life.Point, life.Before = &savepoint.Point{At: time.Now()}, nil
 			}
@@ -248,7 +253,10 @@ func (r *run) resume(ctx context.Context) (err error) {
 	}
 	r.keepParting(ctx, natslog.Stop{}, time.Time{}) // restore points may be turned off
 	r.tellLeftOver(r.log.Life().Spent)
-	err = r.log.Note(ctx, func(life *natslog.Life) { life.Lapsed, life.Stuck = r.absent(*life), false })
+	err = r.log.Note(ctx, func(life *natslog.Life) {
+		life.Lapsed, life.Stuck = r.absent(*life), false
+		life.Cache = r.isCache && (life.Cache || r.stopped.Drained)
+	})
 	if err != nil {
 		return err
 	}

@@ -22,6 +22,8 @@ func (x *Instance) Outline(tasks int) (all []savepoint.Declared) {
 		if i := slices.IndexFunc(settings, func(m meaning.Step) bool { return m.Name == s.Name }); i >= 0 {
 			d.Settings = settings[i]
 		}
+		_, copies := s.Source.(Copier)
+		d.Cache = copies || d.Settings.Cache
 		all = append(all, savepoint.Declared{Step: d, Unseen: true})
 	}
 	return all

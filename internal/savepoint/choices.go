@@ -62,5 +62,5 @@ func (c *Choices) Was(step string) string {
 // Loses reports whether a step does not get all the state that it has had.
 func (c *Choices) Loses(step string) bool {
 	ofField := func(dropped string) bool { return strings.HasPrefix(dropped, step+".") }
-	return c.Was(step) != step || slices.ContainsFunc(c.Drop, ofField)
+	return c.Was(step) != step || slices.ContainsFunc(c.Drop, ofField) || slices.Contains(c.unfilled, step)
 }

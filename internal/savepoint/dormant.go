@@ -53,7 +53,7 @@ func (c *comparison) againstDormancy(old *Step) string {
 		return rename
 	case obstacle != "":
 		return obstacle
-	case old.IsDormant() || slices.Contains(c.Keep, old.Name):
+	case old.IsDormant() || old.isMirror() || slices.Contains(c.Keep, old.Name):
 		return ""
 	case len(renames) > 0:
 		return rename + keep
@@ -108,7 +108,7 @@ func (c *comparison) suggest(old *Step) (flags []string) {
 
 // Staleness returns the warning for a step that resumes this state; "" if the state was not dormant.
 func (s *Step) Staleness() string {
-	if !s.IsDormant() || s.combines() {
+	if !s.IsDormant() || s.combines() || s.isMirror() {
 		return ""
 	}
 	resumes := "it resumes state that was dormant since " + s.since()

@@ -55,6 +55,9 @@ type Step struct {
 	Connector string `json:"connector,omitempty"`
 	// Leaves tells a user who gives such a sink up what it may leave behind; see Stager.
 	Leaves string `json:"leaves,omitempty"`
+	// Cache marks a step whose state the job can do without: a source that copies its tables again, their rows,
+	// those that a mirror was told, and a mirror that compares its target with the table.
+	Cache bool `json:"cache,omitempty"`
 	// Semantics stands for the Settings of an operator of package topology.
 	Semantics string `json:"semantics,omitempty"`
 	// Meaning tells what its state means beyond that.

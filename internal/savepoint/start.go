@@ -70,6 +70,8 @@ type Choices struct {
 	Restore bool `json:"restore,omitempty"`
 
 	aside []string // the texts of Drop that Recalling has added: a copy of that state stays dormant
+	// unfilled has the caches that the state does not have. Their source may yet remember having filled them.
+	unfilled []string
 }
 
 // Memory is a Store in memory. The zero value is an empty one.

@@ -45,6 +45,20 @@ func MayWrite(plan *topology.Plan, step string) bool {
 	})
 }
 
+// IsCache reports whether all state of a plan is a cache: it keeps mirrors of tables that its sources can copy again.
+// It prepares nothing.
+func IsCache(plan *topology.Plan) bool {
+	return !slices.ContainsFunc(plan.Operators, func(op *topology.Operator) bool {
+		if op.System {
+			return false
+		}
+		made := newOperator(op)
+		defer made.discard()
+		needed := func(s savepoint.Declared) bool { return !s.Recoverable() }
+		return made.declarer == nil || slices.ContainsFunc(made.outline(op), needed)
+	})
+}
+
 // unordered returns Manifest.Unordered.
 func unordered(plan *topology.Plan) []string {
 	all := []string{}

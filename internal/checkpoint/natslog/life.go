@@ -44,6 +44,8 @@ type Life struct {
 	Lapsed []string `json:"lapsed,omitempty"`
 	// Stuck is set if the last run has failed for a cause that a restore mends.
 	Stuck bool `json:"stuck,omitempty"`
+	// Cache is set if each program that has written the log had only state that it can get again; see task.IsCache.
+	Cache bool `json:"cache,omitempty"`
 	// Stores has the ID of each store that may exist. It is noted before the store is made.
 	Stores []string `json:"stores,omitempty"`
 	// Stop is as it was noted. Log.Stopped tells whether it holds.

@@ -21,6 +21,7 @@ type Run struct {
 	Prefix, Domain string
 	Temporary      bool // the server's store is removed when the run ends
 	Replay         bool // sources read again, and change nothing
+	Restored       bool // the state is from a restore, and may not know what a source has made since
 	// Notice tells the user something, by an event and in the log. It is nil in a replay and in a worker.
 	Notice func(level slog.Level, source, text string)
 	// Acknowledged notes that a stream on Conn has stored a message. It is nil unless the run keeps that

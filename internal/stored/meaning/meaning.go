@@ -90,8 +90,7 @@ type Step struct {
 	Rows string `json:"-"`
 	// Loads are the sources of a table of table.Load. They are not in the version.
 	Loads []string `json:"-"`
-	// Cache marks rows that the job can get again: those of a table whose source copies it for another type, and
-	// those that a mirror was told. It is not in the version.
+	// Cache is that of savepoint.Step. It is not in the version.
 	Cache bool `json:"-"`
 }
 

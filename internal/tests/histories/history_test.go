@@ -66,7 +66,6 @@ type history struct {
 
 	job      *job      // nil while it is stopped
 	versions []version // the last has run last
-	killed   bool      // the last run was not drained
 
 	badRows   bool            // the source may have some
 	refuses   bool            // the target has a constraint that the query violates

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"sync/atomic"
 	"time"
 
 	"github.com/askback/askback"
@@ -14,7 +15,7 @@ import (
 type job struct {
 	drain   chan struct{}
 	abort   func()
-	control chan *faults.Controller // has it once the tasks run
+	control atomic.Pointer[faults.Controller] // nil until the tasks run
 	done    chan struct{}
 	err     error
 }
@@ -28,7 +29,7 @@ func (h *history) resume() {
 	}
 	h.tell("start %+v", h.version())
 	ctx, cancel := context.WithCancel(context.Background())
-	j := &job{drain: make(chan struct{}), done: make(chan struct{}), control: make(chan *faults.Controller, 1)}
+	j := &job{drain: make(chan struct{}), done: make(chan struct{})}
 	j.abort = func() {
 		cancel()
 		<-j.done
@@ -36,8 +37,8 @@ func (h *history) resume() {
 	top := h.version().topology(h.name, h.sourceDSN, h.targetDSN)
 	options := []askback.Option{
 		askback.WithDir(h.dir), askback.WithDrain(j.drain, time.Minute), askback.WithLogger(h.log),
-		askback.WithSnapshotEvery(pick(h.r, 300*time.Millisecond, time.Minute)),
-		faults.Control(func(c *faults.Controller) { j.control <- c }),
+		askback.WithSnapshotEvery(pick(h.r, 300*time.Millisecond, 5*time.Second)),
+		faults.Control(j.control.Store),
 	}
 	go func() {
 		defer close(j.done)
@@ -45,19 +46,12 @@ func (h *history) resume() {
 	}()
 	h.Cleanup(j.abort)
 	h.job = j
-	h.controller()
-}
-
-// controller waits until the tasks run.
-func (h *history) controller() *faults.Controller {
-	select {
-	case c := <-h.job.control:
-		h.job.control <- c
-		return c
-	case <-h.job.done:
-		h.Fatalf("the job does not start: %v", h.job.err)
-		return nil
-	}
+	h.until(func() string {
+		if j.control.Load() == nil {
+			return "the job does not start"
+		}
+		return ""
+	})
 }
 
 // checkJob fails if the job has ended by itself.
@@ -84,7 +78,7 @@ func (h *history) drain() {
 	if h.job.err != nil {
 		h.Fatalf("the drain has failed: %v", h.job.err)
 	}
-	h.job, h.killed = nil, false
+	h.job = nil
 }
 
 func (h *history) abort() {
@@ -97,14 +91,14 @@ func (h *history) abort() {
 	if !errors.Is(h.job.err, context.Canceled) {
 		h.Fatalf("the job has ended: %v", h.job.err)
 	}
-	h.job, h.killed = nil, true
+	h.job = nil
 }
 
 func (h *history) killTask() {
 	if h.job == nil {
 		return
 	}
-	control := h.controller()
+	control := h.job.control.Load()
 	r := rand.New(rand.NewPCG(h.r.Uint64(), 0)) // other plans leave the later events as they are
 	alias := pick(r, control.Plan().Tasks...).Alias
 	h.tell("kill task %v", alias)
@@ -132,10 +126,7 @@ func (h *history) deploy(v version) {
 	if v.Largest {
 		h.exec(h.target, "ALTER TABLE totals ADD IF NOT EXISTS largest numeric")
 	}
-	if h.job == nil && h.killed {
-		h.resume()
-	}
-	h.drain()
+	pick(h.r, h.drain, h.drain, h.abort)()
 	h.versions = append(h.versions, v)
 	h.resume()
 }

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -54,18 +55,28 @@ func (r *reader) nameSlot(ctx context.Context) error {
 	if len(name) > 63 {
 		name = fmt.Sprintf("%s_%08x", name[:54], checksum(name))
 	}
-	if s, err := r.db.slot(ctx, name); err != nil {
+	s, err := r.db.slot(ctx, name)
+	if err != nil {
 		return err
-	} else if s.There {
+	}
+	if s.There && !r.inherits(ctx, s) {
 		return refuse("replication slot %s exists, and this job's state does not know it. If another job reads it, set FollowConfig.Slot to another name. "+
 			"If an earlier run has left it, remove it: %s", name, dropSQL(name))
 	}
 	if was != nil {
 		warn(ctx, "the source changes to slot %s. Slot %s keeps WAL for as long as it exists; if no job needs it, remove it: %s", name, was.Slot, dropSQL(was.Slot))
 	}
-	r.at = Position{Plan: &plan{Slot: name, Owner: rand.Text()[:16], Shift: r.at.At()}}
+	r.at = Position{Plan: &plan{Slot: name, Owner: rand.Text()[:16], Shift: r.at.At(), Renews: s.There}}
 	r.awaitSnapshot()
 	return nil
+}
+
+// inherits reports whether a slot counts as the job's although its state does not know it. A restore
+// has taken the job back to before it made the slot, and its tables need nothing that the slot has kept.
+func (r *reader) inherits(ctx context.Context, s slot) bool {
+	run := localrun.Of(ctx)
+	hasStream := slices.ContainsFunc(r.Targets, func(t Target) bool { return t.Stream })
+	return run != nil && run.Restored && r.at.Plan == nil && s.Here && !hasStream
 }
 
 // awaitSnapshot has the reader pause until a snapshot has its plan.
