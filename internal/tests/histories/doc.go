@@ -1,7 +1,7 @@
 // Package histories checks that tables heal themselves. A history is a seeded sequence of what happens to a job that
 // keeps views of one PostgreSQL database in another: writes, migrations on both sides, bad rows, deploys, stops, lost
 // slots and a promotion. Whenever the rows are valid again, each target must come to equal PostgreSQL's own query.
-// No start gets an option that a user would have to choose for it.
+// No start gets an option that says what to do with the state.
 //
 // The check runs a sample, and at night 200 histories. By hand:
 //

@@ -34,6 +34,7 @@ const length = 24 // events of a history
 
 func TestHistories(t *testing.T) {
 	suite.System(t)
+	t.Parallel()
 	shared := startServers(t)
 	for seed := *first; seed < *first+*seeds; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -66,6 +67,7 @@ type history struct {
 
 	job      *job      // nil while it is stopped
 	versions []version // the last has run last
+	declares bool      // the program has WithVersion, so a restart keeps its derived tables
 
 	badRows   bool            // the source may have some
 	refuses   bool            // the target has a constraint that the query violates
@@ -78,6 +80,7 @@ func newHistory(t *testing.T, shared servers, seed int) *history {
 	h := &history{T: t, name: fmt.Sprint("h", seed), dir: t.TempDir(), marked: map[string]bool{}}
 	h.r = rand.New(rand.NewPCG(uint64(seed), 0))
 	h.log = slog.New(slog.NewTextHandler(&h.said, nil))
+	h.declares = seed%3 == 0
 	if seed%2 == 0 {
 		h.startPair()
 	} else {
@@ -98,7 +101,7 @@ func newHistory(t *testing.T, shared servers, seed int) *history {
 }
 
 func (h *history) run() {
-	v := version{Factor: 1, Tasks: 1, Lines: true}
+	v := basic
 	for range h.r.IntN(4) {
 		v = v.changed(h.r)
 	}

@@ -3,6 +3,7 @@ package histories
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"sync/atomic"
 	"time"
@@ -39,6 +40,9 @@ func (h *history) resume() {
 		askback.WithDir(h.dir), askback.WithDrain(j.drain, time.Minute), askback.WithLogger(h.log),
 		askback.WithSnapshotEvery(pick(h.r, 300*time.Millisecond, 5*time.Second)),
 		faults.Control(j.control.Store),
+	}
+	if h.declares {
+		options = append(options, askback.WithVersion(fmt.Sprint(h.version())))
 	}
 	go func() {
 		defer close(j.done)
@@ -127,6 +131,10 @@ func (h *history) deploy(v version) {
 		h.exec(h.target, "ALTER TABLE totals ADD IF NOT EXISTS largest numeric")
 	}
 	pick(h.r, h.drain, h.drain, h.abort)()
+	h.start(v)
+}
+
+func (h *history) start(v version) {
 	h.versions = append(h.versions, v)
 	h.resume()
 }

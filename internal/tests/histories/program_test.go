@@ -22,6 +22,8 @@ type version struct {
 	Tasks    int   // of the table orders
 }
 
+var basic = version{Factor: 1, Tasks: 1, Lines: true}
+
 // changed returns a version that differs in one respect.
 func (v version) changed(r *rand.Rand) version {
 	switch r.IntN(9) {
