@@ -30,3 +30,10 @@ func (r *run) tellRefill(why lifecycle.Reason) {
 		"so it goes on from its restore point, and its mirrors correct their targets"
 	r.onNotice(slog.LevelWarn, "state", fmt.Sprintf(text, cause))
 }
+
+// tellGone tells what a source loses in a restore. One that copies its tables again loses nothing.
+func (r *run) tellGone(text string) {
+	if !r.isCache {
+		r.onNotice(slog.LevelWarn, "input", text)
+	}
+}

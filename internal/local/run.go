@@ -40,8 +40,11 @@ import (
 func Run(ctx context.Context, t topology.Topology, c *Config) (*Report, error) {
 	r := &run{opt: c}
 	report, err := r.attempt(ctx, t)
-	if !r.refills || ctx.Err() != nil {
+	if !r.refills {
 		return report, err
+	}
+	if ctx.Err() != nil { // the next start mends it
+		return report, context.Cause(ctx)
 	}
 	r = &run{opt: c, unreplayed: err}
 	return r.attempt(ctx, t)
@@ -393,7 +396,7 @@ func (r *run) options(t *topology.Task) executor.Options {
 	skips := r.skips()
 	o.Config.Skips = func() []string { return skips }
 	o.Config.OnAgain = func(text string) { r.onNotice(slog.LevelWarn, "output", text) }
-	o.Config.OnGone = func(text string) { r.onNotice(slog.LevelWarn, "input", text) }
+	o.Config.OnGone = r.tellGone
 	o.Config.OnWarning = func(step, text string) { r.onNotice(slog.LevelWarn, step, text) }
 	o.Config.OnUnsaved = func(f unsaved.Finding) { r.onUnsaved(t.Operator.Name, f) }
 	if r.opt.OnLost != nil {

@@ -21,7 +21,7 @@ var stories = map[string]func(*history){
 		h.replace(h.drain, with)
 		h.drain()
 		dsn := h.sourceDSN
-		h.sourceDSN += " dbname=absent"
+		h.sourceDSN += " host=" + h.TempDir() // no server is there
 		h.start(basic)
 		h.drain()
 		h.sourceDSN = dsn
