@@ -1,25 +1,44 @@
 package postgres_test
 
 import (
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 
+	"github.com/askback/askback"
 	"github.com/askback/askback/internal/base/withhold"
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
 const nullable = pairs + publish + "ALTER TABLE t ALTER n DROP NOT NULL;"
 
+// recovers waits until the job has no bad row.
+func (j *job) recovers(health *askback.Health) {
+	j.Helper()
+	j.until(func() string {
+		page := httptest.NewRecorder()
+		health.ServeHTTP(page, httptest.NewRequest("GET", "/", nil))
+		if strings.Contains(page.Body.String(), "bad_rows") {
+			return "the problem stays: " + page.Body.String()
+		}
+		return ""
+	})
+}
+
 func TestFollowBadRowHoldsResultsUntilItIsCorrected(t *testing.T) {
 	suite.System(t)
 	w, v := newWorld(t, nullable+"INSERT INTO t VALUES (3, NULL)"), newView()
-	j := w.start(into[pair](v))
+	var health askback.Health
+	j := w.start(into[pair](v), askback.WithHealth(&health))
 	j.says("with key (3)") // in the copy
 	w.exec("DELETE FROM t WHERE id = 3")
 	j.shows(v, pairsText)
+	j.recovers(&health)
+	j.stop() // the log would not tell of a problem that follows this one at once
 
+	j = w.start(into[pair](v))
 	w.exec("UPDATE t SET n = NULL WHERE id = 1; UPDATE t SET n = 11 WHERE id = 1") // it is never committed
 	j.shows(v, pairsText)
 
@@ -49,7 +68,7 @@ func TestFollowLargeBadValue(t *testing.T) {
 	w.exec("UPDATE t SET doc = to_json("+large+")", "UPDATE t SET n = 2")
 	j.says("with key (1)")
 	w.exec("UPDATE t SET id = 5")
-	j.says("with key (5)")
+	j.confirms()
 	w.exec("UPDATE t SET doc = '[2]'")
 	j.shows(v, "SELECT '5 2 [2]'")
 	if len(v.rounds()) != 2 {

@@ -21,14 +21,15 @@ const (
 
 // A Position is a place between two events.
 type Position struct {
-	LSN   lsn    `json:"lsn"`             // all transactions that commit before it have been read
-	In    lsn    `json:"in,omitempty"`    // the commit of a transaction that has been read in part
-	Rows  int64  `json:"rows,omitempty"`  // how many of its messages, those of other tables included
-	Last  commit `json:"last,omitzero"`   // the last transaction of which a change was read
-	Until lsn    `json:"until,omitempty"` // the end of the log after the last read by SQL; no round ends before it
-	After []byte `json:"after,omitempty"` // the last key of the table that is being copied
-	Round int64  `json:"round,omitempty"` // the time of the last round, in microseconds since 1970, if the source is tied
-	Plan  *plan  `json:"plan,omitempty"`
+	LSN       lsn    `json:"lsn"`                 // all transactions that commit before it have been read
+	In        lsn    `json:"in,omitempty"`        // the commit of a transaction that has been read in part
+	Rows      int64  `json:"rows,omitempty"`      // how many of its messages, those of other tables included
+	Last      commit `json:"last,omitzero"`       // the last transaction of which a change was read
+	Until     lsn    `json:"until,omitempty"`     // the end of the log after the last read by SQL; no round ends before it
+	Unstamped bool   `json:"unstamped,omitempty"` // Until is from a standby, and no message is there
+	After     []byte `json:"after,omitempty"`     // the last key of the table that is being copied
+	Round     int64  `json:"round,omitempty"`     // the time of the last round, in microseconds since 1970, if the source is tied
+	Plan      *plan  `json:"plan,omitempty"`
 }
 
 // A commit tells a transaction from all others, also from those of another history of the server.
@@ -58,7 +59,8 @@ type plan struct {
 	Publication uint32 `json:"publication,omitempty"`
 	Shift       int64  `json:"shift,omitempty"`    // where the last slot ended, so that At does not fall
 	Database    uint32 `json:"database,omitempty"` // 0: it is not known
-	Major       int    `json:"major,omitempty"`    // the version of the server
+	Next        uint64 `json:"next,omitempty"`     // the server's next transaction id when the reader began; 0: not known
+	Standby     bool   `json:"standby,omitempty"`  // the slot is on one
 	Era         uint32 `json:"era,omitempty"`      // it grows when the places of earlier positions mean nothing any more
 	Renews      bool   `json:"renews,omitempty"`   // the slot is yet to be made anew, or moved to the end of the log
 	Marks       []mark `json:"tables,omitempty"`
