@@ -28,6 +28,7 @@ import (
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/task"
+	"github.com/askback/askback/internal/task/demand"
 	"github.com/askback/askback/internal/task/linger"
 	"github.com/askback/askback/internal/task/unsaved"
 	"github.com/askback/askback/internal/transport/localchan"
@@ -64,7 +65,8 @@ func (r *run) attempt(ctx context.Context, t topology.Topology) (*Report, error)
 	if r.plan, r.strategy, err = Plan(t, r.opt); err != nil {
 		return nil, err
 	}
-	r.deploy, r.isCache = deployOf(r.plan, r.opt.Version), task.IsCache(r.plan)
+	r.deploy, r.demand = deployOf(r.plan, r.opt.Version), demand.Of(r.plan)
+	r.isCache = task.IsCache(r.plan)
 	if err := errors.Join(r.checkSchedule(), r.checkLostAgain(), r.checkFile(ctx)); err != nil {
 		return nil, err
 	}
@@ -121,6 +123,7 @@ type run struct {
 	claim     *natschan.Claim   // of the topology's name, on a server that others use
 	log       *natslog.Log      // nil: the strategy keeps none
 	linger    *linger.Linger
+	demand    *demand.Demand
 	lent      *localrun.Run  // to the sources
 	source    inspect.Source // of the tasks' state
 
@@ -383,7 +386,7 @@ func (r *run) options(t *topology.Task) executor.Options {
 			OnLatency: r.opt.OnLatency,
 			Strategy:  r.strategy.New,
 			Orders:    r.orders.Load, Start: r.start, ReadOnly: r.opt.NoOutput,
-			Deploy: func() uint64 { return r.deploy },
+			Deploy: func() uint64 { return r.deploy }, Demand: r.demand,
 		},
 		Transport:  r.transport,
 		Linger:     r.linger,

@@ -46,7 +46,7 @@ func (s *Step) Recoverable() bool {
 
 // takesAll reports whether all values of an old step fit, as far as that is known here.
 func (s *Declared) takesAll(old *Step) bool {
-	if s.Unseen || s.Fit == nil {
+	if s.Fit == nil {
 		return true
 	}
 	for _, t := range old.Tables {
