@@ -69,6 +69,12 @@ func (m *mirror) catchUp(tx transaction, l *ledger) (refused, err error) {
 	if err != nil {
 		return nil, err
 	}
+	if b.Whole {
+		l.Files, err = m.files(tx)
+	}
+	if err != nil {
+		return nil, err
+	}
 	l.Owns, l.Rows, l.Backlog = m.owns, new(b.Rows), backlog{}
 	return nil, unstage(tx, shares)
 }

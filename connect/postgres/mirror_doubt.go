@@ -151,9 +151,12 @@ func (m *mirror) recount(tx transaction, want int64, idle bool) error {
 	for _, some := range rows {
 		n += some
 	}
-	if err != nil || n == want {
-		c.shortSince = time.Time{}
+	if err != nil {
 		return err
+	}
+	if n == want {
+		c.shortSince = time.Time{}
+		return m.sameFiles(tx)
 	}
 	if err := m.each(func(t *target) error { return t.readTies(tx.ctx, tx.tx) }); err != nil {
 		return err
@@ -169,6 +172,26 @@ func (m *mirror) recount(tx transaction, want int64, idle bool) error {
 		return nil
 	}
 	return misfit(fmt.Sprintf("it has %d rows, and should have %d", n, want))
+}
+
+// files returns a text that changes when a target is emptied, rewritten or replaced. A partitioned table has no file.
+func (m *mirror) files(tx transaction) (text string, err error) {
+	const query = `SELECT coalesce(string_agg(coalesce(pg_relation_filenode(t), t::oid)::text, ' '), '')
+		FROM unnest($1::text[]) name, to_regclass(name) t`
+	err = m.db.row(tx.ctx, tx.tx, query, m.targets[0].group).Scan(&text)
+	return text, err
+}
+
+// sameFiles notices an old copy of a target, which may have the right number of rows.
+func (m *mirror) sameFiles(tx transaction) error {
+	if m.ledger.Files == "" {
+		return nil
+	}
+	now, err := m.files(tx)
+	if err != nil || now == m.ledger.Files {
+		return err
+	}
+	return misfit("it was emptied, rewritten or replaced")
 }
 
 // Due implements sink.Healer.

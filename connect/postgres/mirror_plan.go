@@ -16,6 +16,9 @@ type ledger struct {
 	layout          // at the last Begin; zero in doubt
 	Serial   int64  `json:"serial,omitempty"`
 
+	// Files tells where the server kept the tables when they were last compared; see mirror.files.
+	Files string `json:"files,omitempty"`
+
 	Backlog backlog `json:"backlog,omitzero"`
 	Staged  counts  `json:"staged"`           // of the round that has not ended
 	Begins  bool    `json:"begins,omitempty"` // that round is the whole table

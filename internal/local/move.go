@@ -121,6 +121,7 @@ func (r *run) beginMove(ctx context.Context, life natslog.Life, store string, bl
 	life.Damage, life.Stuck, life.Lapsed, life.Moved = "", false, r.absent(life), time.Now()
 	life.Start = &natslog.Start{Store: store, Choices: choices, Incarnation: was.Incarnation, Flush: len(was.Flights) > 0}
 	life.Start.Skips, life.Cache = r.opt.Skips, r.isCache
+	life.Restored = life.Restored || choices.Restore
 	next, err := r.log.Successor(ctx, life)
 	if err != nil {
 		return err

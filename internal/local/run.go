@@ -245,8 +245,7 @@ func (r *run) open(ctx context.Context) (err error) {
 		err = r.choose(ctx)
 	}
 	if err == nil {
-		point := r.log.Life().Point
-		r.lent.Restored = point != nil && point.Began.Restore
+		r.lent.Restored = r.log.Life().Restored
 		var logged []string
 		logged, err = r.log.Tasks(ctx)
 		r.resumes = len(logged) > 0

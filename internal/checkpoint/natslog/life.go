@@ -46,6 +46,8 @@ type Life struct {
 	Stuck bool `json:"stuck,omitempty"`
 	// Cache is set if each program that has written the log had only state that it can get again; see task.IsCache.
 	Cache bool `json:"cache,omitempty"`
+	// Restored is set if the state has ever begun from a restore.
+	Restored bool `json:"restored,omitempty"`
 	// Stores has the ID of each store that may exist. It is noted before the store is made.
 	Stores []string `json:"stores,omitempty"`
 	// Stop is as it was noted. Log.Stopped tells whether it holds.

@@ -17,6 +17,7 @@ var events = []struct {
 	{1, (*history).loseTargetRows},
 	{1, (*history).backUp},
 	{2, (*history).restore},
+	{1, (*history).restoreTable},
 	{1, (*history).addConstraint},
 	{2, (*history).dropConstraint},
 

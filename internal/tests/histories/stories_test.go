@@ -30,6 +30,12 @@ var stories = map[string]func(*history){
 	"another plan after an abort, without a savepoint so far": func(h *history) {
 		h.replace(h.abort, version{Factor: 1, Tasks: 2, Orders: 2})
 	},
+	"a drain follows that before the source has a position": func(h *history) {
+		h.abort()
+		h.start(version{Factor: 1, Tasks: 2})
+		h.drain()
+		h.resume()
+	},
 	"another function after an abort": func(h *history) {
 		h.replace(h.abort, version{Factor: 2, Tasks: 1, Lines: true})
 	},
@@ -39,6 +45,12 @@ var stories = map[string]func(*history){
 		h.backUp()
 		h.replace(h.abort, version{Factor: 1, Tasks: 2})
 		h.restore()
+	},
+	"an old copy of one table has as many rows": func(h *history) {
+		h.backUp()
+		h.exec(h.source, "UPDATE orders SET amount = amount + 1")
+		h.settle()
+		h.alterTarget("TRUNCATE totals; INSERT INTO totals TABLE backup.totals")
 	},
 }
 

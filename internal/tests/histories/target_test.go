@@ -69,6 +69,20 @@ func (h *history) restore() {
 	clear(h.marked)
 }
 
+// restoreTable puts the rows of one table back, and leaves the mirror's position as it is.
+func (h *history) restoreTable() {
+	if !h.hasBackup {
+		h.backUp()
+		return
+	}
+	h.dropConstraint()
+	name := h.targetTable()
+	columns := ask(h.target, `SELECT string_agg(column_name, ', ' ORDER BY ordinal_position)
+		FROM information_schema.columns WHERE table_schema = 'backup' AND table_name = '`+name+"'")
+	h.alterTarget(fmt.Sprintf("TRUNCATE %s; INSERT INTO %[1]s (%s) TABLE backup.%[1]s", name, columns))
+	delete(h.marked, name)
+}
+
 // addConstraint has the target refuse a row that the source then gets.
 func (h *history) addConstraint() {
 	if h.refuses {

@@ -74,10 +74,11 @@ func (r *reader) nameSlot(ctx context.Context) error {
 
 // inherits reports whether a slot counts as the job's although its state does not know it. A restore
 // has taken the job back to before it made the slot, and its tables need nothing that the slot has kept.
+// Only the default name shows that the slot is the job's.
 func (r *reader) inherits(ctx context.Context, s slot) bool {
 	run := localrun.Of(ctx)
 	hasStream := slices.ContainsFunc(r.Targets, func(t Target) bool { return t.Stream })
-	return run != nil && run.Restored && r.at.Plan == nil && s.Here && !hasStream
+	return run != nil && run.Restored && r.Slot == "" && s.Here && !hasStream
 }
 
 // awaitSnapshot has the reader pause until a snapshot has its plan.
