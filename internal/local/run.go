@@ -39,7 +39,21 @@ import (
 
 // Run implements askback.Run.
 func Run(ctx context.Context, t topology.Topology, c *Config) (*Report, error) {
-	r := &run{opt: c, linger: linger.New(), requests: make(chan *request), ending: make(chan struct{})}
+	r := &run{opt: c}
+	report, err := r.attempt(ctx, t)
+	if !r.refills {
+		return report, err
+	}
+	if ctx.Err() != nil { // the next start mends it
+		return report, context.Cause(ctx)
+	}
+	r = &run{opt: c, unreplayed: err}
+	return r.attempt(ctx, t)
+}
+
+// attempt opens the log, runs the topology, and closes all again.
+func (r *run) attempt(ctx context.Context, t topology.Topology) (*Report, error) {
+	r.linger, r.requests, r.ending = linger.New(), make(chan *request), make(chan struct{})
 	r.news, r.snapshotted = make(chan struct{}, 1), make(chan struct{})
 	r.source = inspect.Live(asked{r})
 	r.orders.Store(new(lifecycle.Orders))
@@ -52,6 +66,7 @@ func Run(ctx context.Context, t topology.Topology, c *Config) (*Report, error) {
 		return nil, err
 	}
 	r.deploy, r.demand = deployOf(r.plan, r.opt.Version), demand.Of(r.plan)
+	r.isCache = task.IsCache(r.plan)
 	if err := errors.Join(r.checkSchedule(), r.checkLostAgain(), r.checkFile(ctx)); err != nil {
 		return nil, err
 	}
@@ -61,7 +76,9 @@ func Run(ctx context.Context, t topology.Topology, c *Config) (*Report, error) {
 	for _, warning := range r.plan.Warnings() {
 		r.onNotice(slog.LevelWarn, "plan", warning)
 	}
-	err = r.outcome(ctx, r.run(ctx))
+	err = r.run(ctx)
+	r.refills = r.mayRefill(err)
+	err = r.outcome(ctx, err)
 	report := r.report()
 	return report, errors.Join(err, r.close())
 }
@@ -92,7 +109,7 @@ func BuilderOf(t topology.Topology) (*topology.Builder, error) {
 	return b, nil
 }
 
-// run is one call of Run.
+// run is one attempt of Run.
 type run struct {
 	plan     *topology.Plan
 	strategy *strategies.Implementation
@@ -125,6 +142,11 @@ type run struct {
 	coordinator
 	points points
 	rescue
+
+	// See refill.go.
+	isCache    bool  // see task.IsCache
+	refills    bool  // another attempt follows this one
+	unreplayed error // that has ended the attempt before this one
 
 	// See takeover.go.
 	found, own natslog.Label // the log's at the start, and this program's
@@ -223,6 +245,7 @@ func (r *run) open(ctx context.Context) (err error) {
 		err = r.choose(ctx)
 	}
 	if err == nil {
+		r.lent.Restored = r.log.Life().Restored
 		var logged []string
 		logged, err = r.log.Tasks(ctx)
 		r.resumes = len(logged) > 0
@@ -375,7 +398,7 @@ func (r *run) options(t *topology.Task) executor.Options {
 	skips := r.skips()
 	o.Config.Skips = func() []string { return skips }
 	o.Config.OnAgain = func(text string) { r.onNotice(slog.LevelWarn, "output", text) }
-	o.Config.OnGone = func(text string) { r.onNotice(slog.LevelWarn, "input", text) }
+	o.Config.OnGone = r.tellGone
 	o.Config.OnWarning = func(step, text string) { r.onNotice(slog.LevelWarn, step, text) }
 	o.Config.OnUnsaved = func(f unsaved.Finding) { r.onUnsaved(t.Operator.Name, f) }
 	if r.opt.OnLost != nil {
