@@ -21,8 +21,9 @@ import (
 //		Cache    []int    `csv:"-"`
 //	}
 //
-// A field is a string, a []byte, a number, a bool, a time.Time, a time.Duration, a type with the
-// methods UnmarshalText and MarshalText, a pointer to one of these, or a struct of such fields.
+// A field is a string, a []byte, a number, a decimal.Decimal, a bool, a time.Time, a time.Duration, a UUID as
+// [16]byte, a type with the methods UnmarshalText and MarshalText, a pointer or an sql.Null type of one of these, or
+// a struct of such fields.
 //
 // A value with two readings, such as 03/04/2026 or 1.234, is an error that names the option which
 // decides it. A record has at most 512 KiB.

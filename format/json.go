@@ -16,12 +16,18 @@ import (
 	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/connector/source/reading"
+	"github.com/askback/askback/internal/row"
+	"github.com/askback/askback/internal/stored/rules"
 )
 
 // JSON is the format of values as encoding/json reads them, and as it writes them by their address
 // without escapes for HTML. Unlike encoding/json it skips a byte order mark, and refuses a record
 // that is null. And if a record gives one slice field three times, with [] between two other arrays,
 // the elements of the last may keep what those of the first had.
+//
+// It also reads user_id into a field UserID without a tag, a time with a space for its T, and a bare value into an
+// sql.Null type. An any gets a json.Number for an integer that a float64 would round. A type that is defined as
+// time.Time or decimal.Decimal is read and written as that.
 //
 // A file is written with one value on each line. It is also read if its values take several lines
 // each, or, where T is a struct or a map, if they are the elements of one array.
@@ -113,13 +119,13 @@ func (d *jsonDecoder[T]) Decode(ctx context.Context, record []byte, v *T) error 
 
 type jsonEncoder[T any] struct {
 	write func(dst []byte, v any) (out []byte, plain bool, err error)
-	watch codec.JSONWatch
+	watch jsonWatch
 }
 
 func (e *jsonEncoder[T]) Append(ctx context.Context, dst []byte, v *T) ([]byte, error) {
 	out, plain, err := e.write(dst, v)
 	if err == nil && !e.watch.Settled() {
-		jsonWarnOfLoss(ctx, &e.watch, v)
+		e.watch.warn(ctx, v)
 	}
 	if !plain {
 		jsonCheckWritten(ctx, out[len(dst):])
@@ -134,17 +140,20 @@ func (f jsonOptions) newReader(t reflect.Type) (*jsonReader, error) {
 	case f.maxDepth < 1 || f.maxDepth > 10_000: // the limit of encoding/json
 		return nil, fmt.Errorf("format.JSONMaxDepth(%d): give it 1 to 10000", f.maxDepth)
 	}
-	if err := jsonFits(t, jsonReading); err != nil {
+	rows := row.ReadInJSON(t)
+	if err := jsonFitsAs(t, rows.Type, jsonReading); err != nil {
 		return nil, fmt.Errorf("%v cannot be read from JSON: %w", t, err)
 	}
 	d := &jsonReader{
-		jsonFile: jsonFile{jsonOptions: f, objects: jsonObject(t) || len(f.wrappers) > 0},
-		doubts:   newJSONDoubts(t),
-		lost:     reading.LossOf(t, "read from JSON", codec.UnreadInJSON(t, "")),
-		fast:     jsonAgreed(t, jsonReading),
+		jsonFile: jsonFile{jsonOptions: f, objects: jsonObject(rows.Type) || len(f.wrappers) > 0},
+		rows:     rows,
+		twin:     rows.Type != t,
+		doubts:   newJSONDoubts(rows.Type),
+		lost:     reading.LossOf(t, "read from JSON", codec.UnreadInJSON(rows.Type, "")),
+		fast:     jsonAgreed(rows.Type, jsonReading),
 	}
 	if d.fast && len(f.wrappers) == 0 {
-		d.plain = plainReader{plainRoot: plainRoot{shape: jsonReading.plain(t, nil)}, strict: f.strict, maxDepth: f.maxDepth}
+		d.plain = plainReader{plainRoot: plainRoot{shape: jsonReading.plain(rows.Type, nil)}, strict: f.strict, maxDepth: f.maxDepth}
 		d.plain.strings.Blocks = true // a source only encodes its values
 	}
 	return d, nil
@@ -160,19 +169,23 @@ func jsonWriteOf(t reflect.Type) (func([]byte, any) ([]byte, bool, error), error
 
 func newJSONWriter(t reflect.Type) (*jsonWriter, error) {
 	err := codec.LostInJSON(t, true)
+	twin := row.WrittenInJSON(t)
 	if err == nil {
-		err = jsonFits(t, jsonWriting)
+		err = jsonFitsAs(t, twin, jsonWriting)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%v cannot be written as JSON: %w", t, err)
 	}
 	e := &jsonWriter{}
+	if twin != t {
+		e.twin = twin
+	}
 	e.standard = json.NewEncoder(&e.out)
 	e.standard.SetEscapeHTML(false)
-	if jsonAgreed(t, jsonWriting) {
+	if jsonAgreed(twin, jsonWriting) {
 		e.fast = fast.NewEncoder(&e.out)
 		e.fast.SetEscapeHTML(false)
-		e.plain.shape = jsonWriting.plain(t, nil)
+		e.plain.shape = jsonWriting.plain(twin, nil)
 	}
 	return e, nil
 }
@@ -187,6 +200,11 @@ type jsonReader struct {
 	lost   reading.Loss
 	ahead  int  // records that are split off, and not decoded
 	ended  bool // no other follows them
+
+	rows    *row.JSONReader
+	twin    bool // values are decoded as rows.Type, which is not their own
+	began   bool // lenient is set
+	lenient bool // it reads more than encoding/json; see rules.Rules.JSONIsStrict
 }
 
 // Split notes where a file ends. Only a warning depends on that.
@@ -204,7 +222,12 @@ func (d *jsonReader) decode(ctx context.Context, record []byte, v any) error {
 	if d.ahead--; d.records != nil && !d.inFile {
 		return bolt.Permanent(errors.New("format.JSONRecords reads only files: decode a message into a struct with a slice, and divide that with stream.FlatMap"))
 	}
-	d.lost.Tell(ctx)
+	if !d.began {
+		d.begin(ctx)
+	}
+	if d.twin {
+		v = jsonAs(v, d.rows.Type)
+	}
 	if len(record) > d.maxBytes {
 		limit := sizes.LimitOf(ctx)
 		if limit == 0 || d.limited {
@@ -245,12 +268,16 @@ func (d *jsonReader) decode(ctx context.Context, record []byte, v any) error {
 			}
 		}
 	}
-	var err error
-	if !d.fast {
-		err = d.standard(text, v)
-	} else if !d.quickly(text, v) {
+	if d.lenient && d.rows.Misreads(text) {
+		text = d.rows.Mend(text)
+	}
+	err := d.byLibraries(text, v)
+	if err != nil && d.lenient {
+		text, err = d.again(text, v, err)
+	}
+	if err == nil && d.lenient && d.rows.HasAny && jsonRounds(text, reflect.ValueOf(v).Elem()) {
 		reflect.ValueOf(v).Elem().SetZero()
-		err = d.standard(text, v)
+		err = row.UnmarshalExactly(text, reflect.ValueOf(v).Elem(), false)
 	}
 	if err == nil {
 		d.doubts.check(ctx, text, reflect.ValueOf(v).Elem(), d.ended && d.ahead == 0)
@@ -260,6 +287,44 @@ func (d *jsonReader) decode(ctx context.Context, record []byte, v any) error {
 	return jsonExplain(text, skipped, err, func(part []byte) error {
 		return d.standard(part, reflect.New(reflect.TypeOf(v).Elem()).Interface())
 	})
+}
+
+// begin precedes the first record.
+func (d *jsonReader) begin(ctx context.Context) {
+	d.lost.Tell(ctx)
+	d.began = true
+	d.lenient = !rules.FromContext(ctx).JSONIsStrict()
+	d.plain.lenient = d.lenient
+	if d.lenient {
+		d.doubts.anys = false
+	} else {
+		d.doubts.aliases = nil
+	}
+}
+
+func (d *jsonReader) byLibraries(text []byte, v any) error {
+	if d.fast {
+		if d.quickly(text, v) {
+			return nil
+		}
+		reflect.ValueOf(v).Elem().SetZero()
+	}
+	return d.standard(text, v)
+}
+
+// again decodes a text that was refused with an error, if it can be mended. It returns the text that counts.
+func (d *jsonReader) again(text []byte, v any, refusal error) ([]byte, error) {
+	mended := d.rows.Mend(text)
+	if bytes.Equal(mended, text) {
+		return text, refusal
+	}
+	reflect.ValueOf(v).Elem().SetZero()
+	return mended, d.byLibraries(mended, v)
+}
+
+// jsonAs returns a pointer as one to a type with the same memory.
+func jsonAs(v any, t reflect.Type) any {
+	return reflect.NewAt(t, reflect.ValueOf(v).UnsafePointer()).Interface()
 }
 
 // quickly reports whether the fast library has decoded the text. Earlier versions of it have
@@ -298,6 +363,7 @@ func jsonAbsent(text []byte, into any) error {
 
 type jsonWriter struct {
 	plain    plainRoot
+	twin     reflect.Type // as which values are written; nil if that is their own type
 	out      bytes.Buffer
 	standard *json.Encoder
 	fast     *fast.Encoder // nil for a type that is left to encoding/json
@@ -308,6 +374,9 @@ func (e *jsonWriter) append(dst []byte, v any) (_ []byte, plain bool, err error)
 		if out := e.plain.shape.write(dst, reflect.ValueOf(v).UnsafePointer()); e.plain.took(out != nil) {
 			return out, true, nil
 		}
+	}
+	if e.twin != nil {
+		v = jsonAs(v, e.twin)
 	}
 	e.out = *bytes.NewBuffer(dst)
 	if e.fast == nil || !e.quickly(v) {

@@ -2,7 +2,6 @@ package format
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,19 +13,27 @@ import (
 
 	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/connector/source/reading"
+	"github.com/askback/askback/internal/row"
 )
 
 // jsonDoubts warns of records that encoding/json accepts, though their values are hardly meant. It
 // looks for each kind only until it has warned of it.
 type jsonDoubts struct {
-	names         []string // of the fields of the struct
-	anys, unicode bool     // to look for rounded integers, and for bad text
+	names         []string          // of the fields of the struct
+	aliases       map[string]string // the other key of a name, if it has one
+	anys, unicode bool              // to look for rounded integers, and for bad text
 	records       uint64
 	absent, extra []string // the names that the first records lack, and their keys that are no names
 }
 
 func newJSONDoubts(t reflect.Type) jsonDoubts {
-	d := jsonDoubts{names: jsonKeys(jsonPointee(t), nil)}
+	d := jsonDoubts{aliases: map[string]string{}}
+	if object := jsonPointee(t); object.Kind() == reflect.Struct && jsonObject(object) {
+		for _, m := range row.JSONMembers(object) {
+			d.names = append(d.names, m.Key)
+			d.aliases[m.Key] = m.Alias
+		}
+	}
 	d.absent = slices.Clone(d.names)
 	for _, p := range jsonReading.parts(nil, t, "") {
 		d.anys = d.anys || p.t.Kind() == reflect.Interface
@@ -35,20 +42,9 @@ func newJSONDoubts(t reflect.Type) jsonDoubts {
 	return d
 }
 
-// jsonKeys returns the names that a struct has in JSON. Outer are the structs that embed it.
-func jsonKeys(t reflect.Type, outer []reflect.Type) (names []string) {
-	if t.Kind() != reflect.Struct || !jsonObject(t) || slices.Contains(outer, t) {
-		return nil
-	}
-	for _, f := range jsonFields(t) {
-		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-		if inner := jsonPointee(f.Type); f.Anonymous && name == "" && inner.Kind() == reflect.Struct {
-			names = append(names, jsonKeys(inner, append(outer, t))...)
-		} else {
-			names = append(names, cmp.Or(name, f.Name))
-		}
-	}
-	return names
+// fills reports whether a key is read into the field of a name.
+func (d *jsonDoubts) fills(name string, key []byte) bool {
+	return strings.EqualFold(name, string(key)) || len(key) > 0 && d.aliases[name] == string(key)
 }
 
 // check follows the decoding of a text into v. Last reports that it ends its file.
@@ -85,7 +81,7 @@ func (d *jsonDoubts) checkPlain(ctx context.Context, text []byte, v reflect.Valu
 
 func (d *jsonDoubts) checkNames(ctx context.Context, text []byte, t reflect.Type) {
 	known := func(key []byte) bool {
-		return slices.ContainsFunc(d.names, func(name string) bool { return strings.EqualFold(name, string(key)) })
+		return slices.ContainsFunc(d.names, func(name string) bool { return d.fills(name, key) })
 	}
 	start := jsonSpace(text, 0)
 	_, matches := jsonSeek(text, start, known)
@@ -103,7 +99,7 @@ func (d *jsonDoubts) checkNames(ctx context.Context, text []byte, t reflect.Type
 	}
 	for _, name := range d.names {
 		like := slices.IndexFunc(keys, func(key string) bool { return !known([]byte(key)) && jsonFold(key) == jsonFold(name) })
-		if like >= 0 && !slices.ContainsFunc(keys, func(key string) bool { return strings.EqualFold(key, name) }) {
+		if like >= 0 && !slices.ContainsFunc(keys, func(key string) bool { return d.fills(name, []byte(key)) }) {
 			reading.WarnOnce(ctx, fmt.Sprintf("the JSON field %s of %v stays zero", name, t),
 				fmt.Errorf("a record has %q: give the field the tag `json:%[1]q`", keys[like]))
 		}
@@ -113,7 +109,7 @@ func (d *jsonDoubts) checkNames(ctx context.Context, text []byte, t reflect.Type
 // checkSpelling looks at one of the first records. It warns only after the last of them, since a field may be optional.
 func (d *jsonDoubts) checkSpelling(ctx context.Context, text []byte, t reflect.Type, last bool) {
 	jsonSeek(text, jsonSpace(text, 0), func(key []byte) bool {
-		is := func(name string) bool { return strings.EqualFold(name, string(key)) }
+		is := func(name string) bool { return d.fills(name, key) }
 		if d.absent = slices.DeleteFunc(d.absent, is); len(d.extra) < 200 && !slices.ContainsFunc(d.names, is) && !slices.ContainsFunc(d.extra, is) {
 			d.extra = append(d.extra, string(key))
 		}
@@ -141,11 +137,23 @@ func jsonNear(a, b string) bool {
 	return a == b || long && slip && !strings.ContainsAny(a+b, "0123456789")
 }
 
-// jsonWarnOfLoss warns if the value at an address has been written without some of its data.
-func jsonWarnOfLoss(ctx context.Context, watch *codec.JSONWatch, v any) {
-	if lost := watch.Lost(v, ""); lost != nil {
-		what := fmt.Sprintf("%v loses data when it is written as JSON", reflect.TypeOf(v).Elem())
-		reading.TaskOf(ctx).Warn(what, lost)
+// A jsonWatch finds the data that the values of one type lose when they are written.
+type jsonWatch struct {
+	codec.JSONWatch
+	written reflect.Type // nil before the first value
+}
+
+// warn warns if the value at an address has been written without some of its data.
+func (w *jsonWatch) warn(ctx context.Context, v any) {
+	t := reflect.TypeOf(v).Elem()
+	if w.written == nil {
+		w.written = row.WrittenInJSON(t)
+	}
+	if w.written != t {
+		v = jsonAs(v, w.written)
+	}
+	if lost := w.Lost(v, ""); lost != nil {
+		reading.TaskOf(ctx).Warn(fmt.Sprintf("%v loses data when it is written as JSON", t), lost)
 	}
 }
 

@@ -1,7 +1,6 @@
 package format
 
 import (
-	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"math/bits"
@@ -10,6 +9,8 @@ import (
 	"strings"
 	"time"
 	"unsafe"
+
+	"github.com/askback/askback/internal/row"
 )
 
 // Most records are plain: structs, slices and pointers of strings without escapes, numbers, booleans
@@ -23,6 +24,8 @@ type plainShape struct {
 	size   uintptr
 	elem   *plainShape
 	fields []plainField
+	// Aliases has that of each field, or "". It is nil if none has one.
+	aliases []string
 
 	// The day of the last time in UTC.
 	day      [len("2006-01-02T")]byte // zero: there was none
@@ -61,7 +64,7 @@ func (w jsonWay) plain(t reflect.Type, outer []reflect.Type) *plainShape {
 			return nil
 		}
 	case s.kind == reflect.Struct:
-		if !w.addFields(s, t, 0, append(outer, t)) || len(s.fields) > 64 {
+		if !w.addFields(s, t, append(outer, t)) || len(s.fields) > 64 {
 			return nil
 		}
 	case reflect.Int <= s.kind && s.kind <= reflect.Int64:
@@ -74,25 +77,24 @@ func (w jsonWay) plain(t reflect.Type, outer []reflect.Type) *plainShape {
 	return s
 }
 
-// addFields adds those of a struct at an offset, and reports whether all are plain.
-func (w jsonWay) addFields(s *plainShape, t reflect.Type, offset uintptr, outer []reflect.Type) bool {
-	for _, f := range jsonFields(t) {
-		if f.Anonymous {
-			if !w.addFields(s, f.Type, offset+f.Offset, outer) {
-				return false
-			}
-			continue
-		}
-		name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
-		of := w.plain(f.Type, outer)
-		if of == nil || w == jsonWriting && strings.Contains(options, "omitzero") {
+// addFields adds those of a struct, and reports whether all are plain. It embeds no pointer, since it is jsonAgreed.
+func (w jsonWay) addFields(s *plainShape, t reflect.Type, outer []reflect.Type) bool {
+	for _, m := range row.JSONMembers(t) {
+		_, options, _ := strings.Cut(m.Tag.Get("json"), ",")
+		of := w.plain(m.Type, outer)
+		if of == nil || m.Anonymous || w == jsonWriting && strings.Contains(options, "omitzero") {
 			return false
 		}
-		field := plainField{plainShape: of, head: `"` + cmp.Or(name, f.Name) + `":`, offset: offset + f.Offset, omitEmpty: strings.Contains(options, "omitempty")}
+		field := plainField{plainShape: of, head: `"` + m.Key + `":`, offset: m.Offset}
+		field.omitEmpty = strings.Contains(options, "omitempty")
 		var word [8]byte
 		field.spare = uint8(64 - 8*copy(word[:], field.head))
 		field.word = binary.LittleEndian.Uint64(word[:]) << field.spare
 		s.fields = append(s.fields, field)
+		s.aliases = append(s.aliases, m.Alias)
+	}
+	if strings.Join(s.aliases, "") == "" {
+		s.aliases = nil
 	}
 	return true
 }

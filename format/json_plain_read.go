@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"unsafe"
 
 	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/internal/row"
 )
 
 // A plainReader reads plain records. Its methods take the index at which a value
@@ -18,6 +20,7 @@ import (
 type plainReader struct {
 	plainRoot
 	strict   bool
+	lenient  bool // it takes aliases, and times with a space
 	maxDepth int
 	strings  codec.Strings
 
@@ -68,7 +71,7 @@ func (d *plainReader) value(i int, s *plainShape, p unsafe.Pointer) int {
 		return d.string(i, (*string)(p))
 	case c == '"':
 		text, end := d.quoted(i)
-		if s != nil && end > 0 && (s.kind != plainTime || !s.readTime(text, (*time.Time)(p))) {
+		if s != nil && end > 0 && (s.kind != plainTime || !s.readTime(text, (*time.Time)(p)) && !d.spacedTime(text, p)) {
 			return 0
 		}
 		return end
@@ -142,6 +145,9 @@ func (d *plainReader) object(i int, s *plainShape, p unsafe.Pointer) int {
 				return 0
 			}
 			i, k = i+1, plainIndex(fields, unsafe.String(unsafe.SliceData(name), len(name)))
+			if k < 0 && s != nil && s.aliases != nil && d.lenient && len(name) > 0 {
+				k = slices.Index(s.aliases, unsafe.String(unsafe.SliceData(name), len(name)))
+			}
 		}
 		switch {
 		case k >= 0 && seen&(1<<k) == 0:
@@ -261,6 +267,13 @@ func (d *plainReader) number(from int, s *plainShape, p unsafe.Pointer) int {
 		}
 	}
 	return end
+}
+
+// spacedTime reports whether it has read a time that readTime refuses.
+func (d *plainReader) spacedTime(text []byte, p unsafe.Pointer) bool {
+	t, err := row.ParseTime(text)
+	*(*time.Time)(p) = t
+	return err == nil && d.lenient
 }
 
 // readTime reports whether it has read a time. It needs package time only for another day, or a zone.

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/internal/row"
 )
 
 // A jsonWay is reading or writing: the interfaces by which a type does that itself.
@@ -76,6 +77,16 @@ func jsonPointee(t reflect.Type) reflect.Type {
 func jsonObject(t reflect.Type) bool {
 	t = jsonPointee(t)
 	return (t.Kind() == reflect.Struct || t.Kind() == reflect.Map) && jsonReading.method(t) == ""
+}
+
+// jsonFitsAs is jsonFits for a type that is converted as its twin. The error is that of the type, which has the names
+// that the user knows.
+func jsonFitsAs(t, twin reflect.Type, w jsonWay) error {
+	err := jsonFits(t, w)
+	if err != nil && twin != t && jsonFits(twin, w) == nil { // such as a []Day, which has no exported field
+		return nil
+	}
+	return err
 }
 
 // jsonFits returns why encoding/json would fail at each value of a type, or lose a part in silence.
@@ -210,6 +221,4 @@ func jsonNames(t reflect.Type, names []string) (_ []string, ok bool) {
 	return names, true
 }
 
-var jsonJoiners = strings.NewReplacer("_", "", "-", "")
-
-func jsonFold(name string) string { return jsonJoiners.Replace(strings.ToLower(name)) }
+func jsonFold(name string) string { return strings.Map(row.Fold, name) }

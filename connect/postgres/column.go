@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgtype"
+
+	rowtype "github.com/askback/askback/internal/row"
 )
 
 // A columnType turns Go values into parameters for one column: nil, an int64, or the text that the server reads as its type.
@@ -45,7 +47,7 @@ FROM walk JOIN pg_type t ON t.oid = type WHERE NOT (typtype = 'd' OR typcategory
 
 // describe makes sure that the table can be written, and returns the types of the Config's columns.
 func (d *database) describe(ctx context.Context, c *Config) ([]columnType, error) {
-	if err := d.exec(ctx, c.probe()); err != nil {
+	if err := d.probe(ctx, c, c.probe); err != nil {
 		return nil, err
 	}
 	if c.Delete.holds != nil {
@@ -107,8 +109,6 @@ func (c columnType) parameter(v any) (any, error) {
 	return c.value(reflect.ValueOf(v))
 }
 
-var timeType = reflect.TypeFor[time.Time]()
-
 // value returns the parameter for a value. It shares no memory with the value.
 func (c columnType) value(v reflect.Value) (any, error) {
 	switch v.Kind() {
@@ -129,6 +129,9 @@ func (c columnType) value(v reflect.Value) (any, error) {
 		return c.time(x)
 	case driver.Valuer:
 		y, err := x.Value()
+		if err != nil && rowtype.KindOf(v.Type()) == rowtype.Null { // package sql knows only the types of a driver
+			return c.value(v.Field(0))
+		}
 		if _, again := y.(driver.Valuer); again && reflect.Indirect(reflect.ValueOf(y)).Type() == v.Type() {
 			err = fmt.Errorf("the method Value of %v returns a value of the same type", v.Type())
 		}
@@ -139,6 +142,9 @@ func (c columnType) value(v reflect.Value) (any, error) {
 	case encoding.TextMarshaler:
 		if isNil(v) || (v.CanInt() || v.CanUint()) && c.integer() {
 			break
+		}
+		if c.location != nil && !c.textual && !c.json() && rowtype.StandsFor(v.Type()) == rowtype.TimeType {
+			return c.value(rowtype.As(v, rowtype.TimeType))
 		}
 		b, err := x.MarshalText()
 		if err == nil && c.json() && !json.Valid(b) {
@@ -187,11 +193,14 @@ func (c columnType) plain(v reflect.Value) (any, error) {
 		return string(v.Bytes()), nil
 	case list && c.array:
 		return c.literal(v)
-	case v.Type().ConvertibleTo(timeType):
-		return c.time(v.Convert(timeType).Interface().(time.Time))
+	case rowtype.Standard(v.Type()) != v.Type():
+		return c.value(rowtype.As(v, rowtype.Standard(v.Type())))
 	}
 	if text, ok := c.byLibrary(v.Interface()); ok { // such as a range or a network
 		return text, nil
+	}
+	if twin := rowtype.WrittenInJSON(v.Type()); twin != v.Type() {
+		v = rowtype.As(v, twin)
 	}
 	text, err := jsonOf(v)
 	if err == nil && c.wroteJSON != nil {

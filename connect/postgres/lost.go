@@ -9,13 +9,7 @@ import (
 
 // unmapped names the embedded fields of a row that have data but no column. It returns nil if there are none.
 func unmapped(row reflect.Type) error {
-	inlines := func(f reflect.StructField) bool {
-		if !f.IsExported() { // its methods cannot be called
-			return embedsStruct(f)
-		}
-		return inlined(f, reflect.New(f.Type).Elem())
-	}
-	return codec.Mapping{Tag: "db", Inlines: inlines}.Lost(row, "")
+	return codec.Mapping{Tag: "db", Inlines: inlined}.Lost(row, "")
 }
 
 // warnOfLoss warns of the fields that have no column, and has the types warn of data that their JSON lacks.

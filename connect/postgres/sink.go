@@ -1,8 +1,8 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
-	"database/sql/driver"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,12 +10,12 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/internal/connector/sink"
+	rowtype "github.com/askback/askback/internal/row"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/stream"
 )
@@ -25,7 +25,7 @@ import (
 //	stream.To(totals, "out", postgres.Sink[Total](postgres.Config{Open: open, Table: "totals", Hold: true}))
 //
 // T is a struct. Each exported field goes to the column that its tag names (`db:"name"`; "-" leaves it out), by default to the
-// one that is called like the field in lower case, words separated by underlines (UserID is user_id); those of embedded
+// one that is spelled like the field apart from case and underscores (user_id for UserID); those of embedded
 // structs are among them. With Config.Columns only the columns that it names are written. The package's comment says how
 // values are written.
 //
@@ -131,6 +131,7 @@ func (f *values) derive(c *Config) error {
 	if err := c.Delete.takes(typ); err != nil {
 		return refuse("%w", err)
 	}
+	found = respelled(found, c)
 	var chosen []typedColumn
 	if len(c.Columns) == 0 {
 		f.unmapped = unmapped(typ)
@@ -201,43 +202,32 @@ func within(columns []typedColumn, path string) []typedColumn {
 
 // columnsOf returns the columns of the struct at a place.
 func columnsOf(v reflect.Value) (columns []typedColumn, err error) {
-	for f := range v.Type().Fields() {
-		at, tag := v.FieldByIndex(f.Index), f.Tag.Get("db")
-		switch {
-		case tag == "-":
+	for _, f := range rowtype.Fields(v.Type(), "db", inlined) {
+		if !f.IsExported() {
 			continue
-		case inlined(f, at):
-			inner, err := columnsOf(at)
-			if err != nil {
-				return nil, err
-			}
-			columns = append(columns, inner...)
-			continue
-		case !f.IsExported():
-			continue
-		case tag == "":
-			tag = snake(f.Name)
 		}
+		at := v.FieldByIndex(f.Index)
 		if !writable(at) {
 			return nil, fmt.Errorf("field %s of type %v has neither a form of SQL nor of JSON: leave it out by the tag `db:\"-\"`", f.Name, f.Type)
 		}
-		columns = append(columns, typedColumn{name: tag, field: f.Name, place: at})
+		name := cmp.Or(f.Tag.Get("db"), rowtype.DefaultColumn(f.Name))
+		columns = append(columns, typedColumn{name: name, field: f.Name, place: at})
 	}
 	return columns, nil
 }
 
-// inlined reports whether the field at a place is a struct whose fields count as those of the row.
-func inlined(f reflect.StructField, at reflect.Value) bool {
-	return embedsStruct(f) && (!hasForm(at) || hidesFields(f.Type))
-}
-
-func embedsStruct(f reflect.StructField) bool {
-	return f.Anonymous && f.Tag.Get("db") == "" && f.Type.Kind() == reflect.Struct
+// inlined reports whether a field is a struct whose fields count as those of the row.
+func inlined(f reflect.StructField) bool {
+	if !rowtype.Embeds(f) || f.Tag.Get("db") != "" {
+		return false
+	}
+	callable := f.IsExported() && rowtype.Has(f.Type, rowtype.SQLWriter, rowtype.TextWriter)
+	return !callable || hidesFields(f.Type)
 }
 
 // hidesFields reports whether a struct would be written by the method of an embedded field, without its other fields.
 func hidesFields(t reflect.Type) bool {
-	if reflect.PointerTo(t).Implements(reflect.TypeFor[driver.Valuer]()) {
+	if rowtype.Has(t, rowtype.SQLWriter) {
 		return codec.Hides(t, "Value", "db")
 	}
 	return codec.Hides(t, "MarshalText", "db")
@@ -267,17 +257,4 @@ func writable(zero reflect.Value) (can bool) {
 	}
 	_, err := json.Marshal(zero.Interface())
 	return !errors.As(err, new(*json.UnsupportedTypeError))
-}
-
-// snake returns a Go name in lower case with underlines between its words: UserID is user_id, HTTPCode http_code.
-func snake(name string) string {
-	var b strings.Builder
-	runes := []rune(name)
-	for i, r := range runes {
-		if i > 0 && unicode.IsUpper(r) && (!unicode.IsUpper(runes[i-1]) && runes[i-1] != '_' || i+1 < len(runes) && unicode.IsLower(runes[i+1])) {
-			b.WriteByte('_')
-		}
-		b.WriteRune(unicode.ToLower(r))
-	}
-	return b.String()
 }

@@ -26,6 +26,7 @@ import (
 	"github.com/askback/askback/format/internal/framing"
 	"github.com/askback/askback/format/internal/registry"
 	"github.com/askback/askback/internal/connector/plaintext"
+	"github.com/askback/askback/internal/row"
 	"github.com/askback/askback/internal/stored/rules"
 )
 
@@ -85,11 +86,10 @@ func newCoder(t reflect.Type, r *format.Registry, text string, container bool, d
 	c := &coder{values: t, derived: text == "", container: container, text: text, registry: (*registry.Client)(r)}
 	c.parse = sync.OnceValue(func() (err error) {
 		if c.derived {
-			s, err := derive(nameOf(baseOf(t)))
+			c.text, err = deriveSchema(t, derive)
 			if err != nil {
 				return fmt.Errorf("no Avro schema can be derived from %v: %w: give one", t, err)
 			}
-			c.text = s.String()
 		}
 		c.own, err = parse(c.text)
 		return err
@@ -113,6 +113,10 @@ func newCoder(t reflect.Type, r *format.Registry, text string, container bool, d
 	c.writers = registry.NewCache(c.resolve)
 	c.id = registry.NewCache(func(ctx context.Context, _ registry.Key) (uint32, error) { return c.registry.ID(ctx, c.text) })
 	c.library = sync.OnceValues(func() (*avro.Schema, error) {
+		if c.derived {
+			s, err := derive(nameOf(baseOf(t)))
+			return s, bolt.Permanent(cmp.Or(c.parse(), err))
+		}
 		s, err := avro.Parse(c.text)
 		return s, bolt.Permanent(cmp.Or(c.parse(), err))
 	})
@@ -149,7 +153,7 @@ func (c *coder) resolve(ctx context.Context, id registry.Key) (read reader, err 
 	}
 	// A topic can hold several types with the same fields, so the name counts also without a schema.
 	if err == nil && c.derived && w.kind == "record" && isRecord(t) && choiceOf(t, w) == nil &&
-		t.Name() != "" && !alike(nameOf(t), short(w.name)) && (c.own == nil || !c.own.reads(w)) {
+		t.Name() != "" && !row.Alike(nameOf(t), short(w.name)) && (c.own == nil || !c.own.reads(w)) {
 		err = fmt.Errorf("it is the %v, and the source reads %v: give the type that name, or give a schema", w, t)
 	} else if err == nil {
 		read, err = c.readerOf(p, w)

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/askback/askback/internal/row"
 )
 
 // A reader sets v, which is zero, to the next value of a record.
@@ -157,7 +159,7 @@ func (p *planner) null(r *node, t reflect.Type, declared bool) (reader, error) {
 	switch {
 	case !p.derived && r.null() < 0:
 		return nil, misfit{errors.New(`it is null, which the schema does not allow: make it a union with "null", and the field a pointer`)}
-	case nillable(t) || declared:
+	case nillable(t) || declared || row.KindOf(t) == row.Null:
 		return refuse(nil), nil
 	case p.derived:
 		return nil, misfit{fmt.Errorf("it is null, which a %v cannot hold: make it a pointer, or give it the tag option omitzero", t)}
@@ -203,8 +205,8 @@ func (p *planner) oneOfRecords(w, r, mine, own *node, t reflect.Type) (reader, e
 	var set []member
 	shared, distinct := -1, false
 	for _, m := range members {
-		other := slices.IndexFunc(others, func(b *node) bool { return b.index(m.name) >= 0 })
-		if mine.index(m.name) >= 0 {
+		other := slices.IndexFunc(others, func(b *node) bool { return b.placeOf(m, members) >= 0 })
+		if mine.placeOf(m, members) >= 0 {
 			set, shared, distinct = append(set, m), max(shared, other), distinct || other < 0
 		} else if other < 0 && !p.derived {
 			return nil, errNoField(t, mine, m.name)
@@ -225,6 +227,9 @@ var objectType, listType = reflect.TypeFor[map[string]any](), reflect.TypeFor[[]
 
 // value plans a step whose nodes are no unions, and whose type is no pointer.
 func (p *planner) value(w, r *node, t reflect.Type) (reader, error) {
+	if read, err := p.proxyReader(w, r, t); read != nil {
+		return read, err
+	}
 	whole := w.kind == "record" && !converts(t, w) || w.elem != nil
 	if whole && p.derived && r.kind != w.kind {
 		r = w
@@ -282,7 +287,7 @@ func (p *planner) record(w, r *node, t reflect.Type, members []member) (_ reader
 	var absent []func(unread []string) (reader, error)
 	for _, m := range members {
 		own := field{name: m.name}
-		if i := r.index(m.name); i >= 0 {
+		if i := r.placeOf(m, members); i >= 0 {
 			own = r.fields[i]
 		} else if !p.derived {
 			return nil, errNoField(t, r, m.name)
@@ -290,7 +295,10 @@ func (p *planner) record(w, r *node, t reflect.Type, members []member) (_ reader
 		if r == w && own.typ == nil && strings.Contains(strings.Join(m.options, ","), "=") {
 			return nil, fmt.Errorf("field %s has an alias or a default, which needs a schema, and none can be derived: give one", m.name)
 		}
-		i := w.index(append([]string{m.name}, own.aliases...)...)
+		i := w.index(append([]string{own.name}, own.aliases...)...)
+		if i < 0 && p.derived {
+			i = w.placeOf(m, members)
+		}
 		if i < 0 {
 			names, absent = append(names, m.name), append(absent, func(unread []string) (reader, error) { return p.absent(own, m, unread) })
 			continue
@@ -381,7 +389,7 @@ func (p *planner) inMember(w, r *node, m member) (reader, error) {
 // absent returns the reader of a field that the writer lacks. Unread are the writer's fields that nothing takes.
 func (p *planner) absent(own field, m member, unread []string) (reader, error) {
 	p.lacks = true
-	if i := slices.IndexFunc(unread, func(name string) bool { return alike(name, m.name) }); p.derived && i >= 0 {
+	if i := slices.IndexFunc(unread, func(name string) bool { return row.Alike(name, m.name) }); p.derived && i >= 0 {
 		return nil, fmt.Errorf("the writer calls it %s: give it the tag `avro:%[1]q`", unread[i])
 	}
 	if p.derived && own.value == nil && (m.typ.Kind() == reflect.Pointer || isAny(m.typ)) { // each pointer has the default nil

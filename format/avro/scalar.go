@@ -7,20 +7,21 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
-	"math/big"
 	"reflect"
 	"slices"
 	"strings"
 	"time"
-	"unsafe"
 
 	"github.com/twmb/avro"
+
+	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/internal/row"
 )
 
 var (
-	timeType     = reflect.TypeFor[time.Time]()
-	durationType = reflect.TypeFor[time.Duration]()
-	ratType      = reflect.TypeFor[big.Rat]()
+	timeType     = row.TimeType
+	durationType = row.DurationType
+	ratType      = row.RatType
 	periodType   = reflect.TypeFor[avro.Duration]()
 	numberType   = reflect.TypeFor[json.Number]()
 )
@@ -288,7 +289,7 @@ func scalarReader(n *node, t reflect.Type) (reader, error) {
 	case t == timeType && instants[n.unit].of != nil:
 		of := instants[n.unit].of
 		return func(in *input, v reflect.Value) error {
-			*(*time.Time)(unsafe.Pointer(v.UnsafeAddr())) = of(in.integer(n)).UTC()
+			*row.TimeAt(v) = of(in.integer(n)).UTC()
 			return in.err
 		}, nil
 	case n.asBig() && converts(t, n): // a big-decimal has the same two parts, the other way round
@@ -341,6 +342,9 @@ func (p *planner) scalarWriter(n *node, t reflect.Type) (writer, error) {
 	switch k, bare := t.Kind(), reflect.PointerTo(t).NumMethod() == 0; {
 	case err != nil:
 		return nil, err
+	case codec.Hides(t, "MarshalText", "avro"):
+		return nil, fmt.Errorf("%v would be written as the text of an embedded field, without its other fields: "+
+			"give it a record in the schema", t)
 	case n.asBig() && n.kind == "bytes" && converts(t, n):
 		return nil, fmt.Errorf("it is a %s, and no negative scale can be written: write the bare value as a []byte", n.inFull())
 	case bare && k == reflect.String && n.kind == "string" && n.unit == "":

@@ -11,6 +11,7 @@ import (
 
 	"github.com/askback/askback/format/internal/registry"
 	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/internal/row"
 )
 
 // A member is a field of a struct, under its name in a schema.
@@ -19,42 +20,44 @@ type member struct {
 	typ     reflect.Type
 	index   []int
 	options []string // of its tag
-	rank    int      // of those with one name the lowest counts
+	loose   bool     // no tag gives its name, so a schema may spell that in another way
 }
 
 // membersOf returns the fields of a struct, with those of the structs that it embeds.
-func membersOf(t reflect.Type) (members []member, err error) {
-	all := collect(t, nil, nil)
-	for _, m := range all {
-		rivals := slices.DeleteFunc(slices.Clone(all), func(o member) bool { return o.name != m.name || o.rank > m.rank })
-		if len(rivals) == 1 {
-			members = append(members, m)
-		} else if !slices.ContainsFunc(rivals, func(o member) bool { return o.rank < m.rank }) {
-			err = fmt.Errorf("%v has two fields for %q: give one the tag `avro:\"-\"`", t, m.name)
+func membersOf(t reflect.Type) ([]member, error) {
+	var all []member
+	for _, f := range row.Fields(t, "avro", inlined) {
+		tag := strings.Split(f.Tag.Get("avro"), ",")
+		if f.IsExported() && tag[0] != "-" {
+			all = append(all, member{cmp.Or(tag[0], f.Name), f.Type, f.Index, tag[1:], tag[0] == ""})
 		}
 	}
-	return members, err
+	members, ambiguous := row.Visible(all, func(m member) (string, int) {
+		if m.loose { // any tag goes first
+			return m.name, len(m.index) + 1<<20
+		}
+		return m.name, len(m.index)
+	})
+	if ambiguous != nil {
+		return members, fmt.Errorf("%v has two fields for %q: give one the tag `avro:\"-\"`", t, ambiguous[0].name)
+	}
+	return members, nil
 }
 
-func collect(t reflect.Type, index []int, above []reflect.Type) (members []member) {
-	if slices.Contains(above, t) {
-		return nil
+// placeOf returns the index of the field of a record that one of some members stands for, or -1.
+func (n *node) placeOf(m member, all []member) int {
+	if i := n.index(m.name); i >= 0 || !m.loose {
+		return i
 	}
-	for f := range t.Fields() {
-		tag, inner, index := strings.Split(f.Tag.Get("avro"), ","), baseOf(f.Type), slices.Concat(index, f.Index)
-		switch {
-		case tag[0] == "-":
-		case inlined(f):
-			members = append(members, collect(inner, index, append(above, t))...)
-		case f.IsExported():
-			m := member{cmp.Or(tag[0], f.Name), f.Type, index, tag[1:], len(index)}
-			if tag[0] == "" {
-				m.rank += 1 << 20
-			}
-			members = append(members, m)
-		}
+	names := make([]string, len(n.fields))
+	for i, f := range n.fields {
+		names[i] = f.name
 	}
-	return members
+	found := row.Match(m.name, names, func(name string) bool { return memberNamed(all, name) != nil })
+	if len(found) != 1 {
+		return -1
+	}
+	return found[0]
 }
 
 // inlined reports whether a field is a struct whose fields count as those of the struct around it.
@@ -63,10 +66,10 @@ func inlined(f reflect.StructField) bool {
 	if tag[0] == "-" || baseOf(f.Type).Kind() != reflect.Struct {
 		return false
 	}
-	return f.Anonymous && tag[0] == "" || slices.Contains(tag[1:], "inline")
+	return f.Anonymous && tag[0] == "" && !row.IsValue(baseOf(f.Type)) || slices.Contains(tag[1:], "inline")
 }
 
-// lossWarning returns the warning of a struct that has data which no member holds, such as an embedded time.Time, or
+// lossWarning returns the warning of a struct that has data which no member holds, such as in an unexported type, or
 // nil. The members are planned, and so checked, on their own.
 func (p *planner) lossWarning(t reflect.Type) func(context.Context) {
 	lost := codec.Mapping{Tag: "avro", Inlines: inlined}.Lost(t, p.member.name)
@@ -87,23 +90,13 @@ func errNoField(t reflect.Type, record *node, name string) error {
 	return fmt.Errorf("the record %s has no field %q: give that field of %v the tag `avro:\"NAME\"` or `avro:\"-\"`", short(record.name), name, t)
 }
 
-// alike reports whether two names differ at most in case and underscores.
-func alike(a, b string) bool {
-	return strings.EqualFold(strings.ReplaceAll(a, "_", ""), strings.ReplaceAll(b, "_", ""))
-}
-
 // nameOf returns the name of a type without its type arguments.
 func nameOf(t reflect.Type) string {
 	name, _, _ := strings.Cut(t.Name(), "[")
 	return name
 }
 
-func baseOf(t reflect.Type) reflect.Type {
-	for t.Kind() == reflect.Pointer {
-		t = t.Elem()
-	}
-	return t
-}
+func baseOf(t reflect.Type) reflect.Type { return row.Pointee(t) }
 
 func nillable(t reflect.Type) bool {
 	k := t.Kind()
@@ -122,7 +115,7 @@ func isRecord(t reflect.Type) bool {
 // namesake returns the record among the branches of a union that has the name of a type, or nil.
 func namesake(t reflect.Type, union *node) (found *node, err error) {
 	for _, b := range union.records() {
-		if alike(short(b.name), nameOf(t)) {
+		if row.Alike(short(b.name), nameOf(t)) {
 			if found != nil {
 				return nil, errWhichBranch(t, found, b)
 			}
@@ -150,7 +143,7 @@ func choiceOf(t reflect.Type, union *node) []member {
 
 // memberFor returns the field of a choice that takes a branch, or nil.
 func memberFor(choice []member, branch *node) *member {
-	if i := slices.IndexFunc(choice, func(m member) bool { return alike(m.name, short(branch.name)) }); i >= 0 {
+	if i := slices.IndexFunc(choice, func(m member) bool { return row.Alike(m.name, short(branch.name)) }); i >= 0 {
 		return cmp.Or(memberNamed(choice, branch.name), &choice[i])
 	}
 	return memberNamed(choice, branch.name)

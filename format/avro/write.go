@@ -90,6 +90,9 @@ func (p *planner) dynamic(n *node) writer {
 }
 
 func (p *planner) valueWriter(n *node, t reflect.Type) (writer, error) {
+	if write, err := p.proxyWriter(n, t); write != nil {
+		return write, err
+	}
 	switch k := t.Kind(); {
 	case n.kind == "union":
 		return p.unionWriter(n, t)
@@ -140,10 +143,13 @@ func (p *planner) structWriter(n *node, t reflect.Type) (writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, m := range members {
-		if n.index(m.name) < 0 {
+	ofField := make([]*member, len(n.fields))
+	for k, m := range members {
+		i := n.placeOf(m, members)
+		if i < 0 || ofField[i] != nil {
 			return nil, errNoField(t, n, m.name)
 		}
+		ofField[i] = &members[k]
 	}
 	defer func(outer member) { p.member = outer }(p.member)
 	parts := make([]struct {
@@ -152,7 +158,7 @@ func (p *planner) structWriter(n *node, t reflect.Type) (writer, error) {
 		ifZero []byte
 	}, len(n.fields))
 	for i, f := range n.fields {
-		m := memberNamed(members, f.name)
+		m := ofField[i]
 		if m == nil {
 			return nil, fmt.Errorf("%v has nothing to write for the field %q of the record %s: add a field", t, f.name, short(n.name))
 		}

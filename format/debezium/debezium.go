@@ -1,9 +1,9 @@
 // Package debezium is the format of Debezium's change events in JSON; avro.Debezium is that in Avro.
 // kafka.Debezium makes a table of them. The manual is docs/connect/kafka-tables.md.
 //
-// A row is a struct. A field has the column of its tag `db:"name"`, or else that of its name in snake
-// case; `db:"-"` leaves it out. A pointer, a slice, a map or a sql.Scanner can hold NULL. The tag
-// `debezium:"…"` declares what an event cannot tell, with commas between its words:
+// A row is a struct. A field has the column of its tag `db:"name"`, or else that which is spelled like it, as
+// user_id for UserID; `db:"-"` leaves it out. A pointer, a slice, a map or a sql.Scanner can hold NULL.
+// The tag `debezium:"…"` declares what an event cannot tell, with commas between its words:
 //
 //	MicroTimestamp, Date, Decimal=2, …  the column's type, for events without a schema
 //	optional                            the field is zero in events from before the column was added

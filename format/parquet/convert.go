@@ -3,13 +3,13 @@ package parquet
 import (
 	"bytes"
 	"encoding"
-	"fmt"
 	"math"
 	"math/big"
 	"reflect"
 	"strconv"
 	"time"
 
+	"github.com/askback/askback/internal/row"
 	"github.com/askback/askback/internal/stored"
 )
 
@@ -30,7 +30,9 @@ func planLeaf(n *node, f *field) reader {
 	switch {
 	case n.logical == asDecimal && (binary || n.isInteger()):
 		return decimalReader(n, f)
-	case f.class == isTime:
+	case f.class == isDecimal && n.isInteger() && bare:
+		return decimalReader(n, f)
+	case f.class == isTime && !(binary && f.textual):
 		return timeReader(n, f)
 	case f.class == isDuration && n.isInteger() && (n.logical == asTimeOfDay || bare && f.kind != ""):
 		nanos := tens[9-unitOf(n, f)]
@@ -50,7 +52,7 @@ func planLeaf(n *node, f *field) reader {
 			} else if n.physical == physInt32 {
 				size = uint64(uint32(i))
 			}
-			if setInteger(v, size, negative) {
+			if row.SetInteger(v, size, negative) {
 				return nil
 			} else if negative {
 				return errMisfit(n, f, i)
@@ -75,28 +77,6 @@ func planLeaf(n *node, f *field) reader {
 
 func errMisfit(n *node, f *field, value any) error {
 	return n.errorf("%v does not fit the field %s of type %v exactly: give that a wider type", value, f.path, f.t)
-}
-
-// setInteger reports whether a number of Go holds an integer exactly.
-func setInteger(v reflect.Value, size uint64, negative bool) bool {
-	switch i := int64(size); {
-	case v.CanUint():
-		v.SetUint(size)
-		return v.Uint() == size && (!negative || size == 0)
-	case v.CanFloat():
-		v.SetFloat(float64(size))
-		exact := v.Float() < 1<<64 && uint64(v.Float()) == size
-		if negative {
-			v.SetFloat(-v.Float())
-		}
-		return exact
-	case negative:
-		v.SetInt(-i)
-		return v.Int() == -i && -i <= 0
-	default:
-		v.SetInt(i)
-		return v.Int() == i && i >= 0
-	}
 }
 
 func floatOf(bits uint64, width int) float64 {
@@ -127,9 +107,9 @@ func unitOf(n *node, f *field) int {
 
 func timeReader(n *node, f *field) reader {
 	set := func(v reflect.Value, seconds, nanos int64) error {
-		*timeAt(v) = time.Unix(seconds, nanos).UTC()
+		*row.TimeAt(v) = time.Unix(seconds, nanos).UTC()
 		if n.calendar != gregorian {
-			*timeAt(v) = time.Unix(n.rebased(timeAt(v).Unix()), int64(timeAt(v).Nanosecond())).UTC()
+			*row.TimeAt(v) = time.Unix(n.rebased(row.TimeAt(v).Unix()), int64(row.TimeAt(v).Nanosecond())).UTC()
 		}
 		return nil
 	}
@@ -167,7 +147,7 @@ func bytesReader(n *node, f *field) reader {
 		return func(r *stored.Reader, v reflect.Value) error {
 			var b [16]byte
 			copy(b[:], n.bytes(r))
-			return set(v, fmt.Appendf(nil, "%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:]))
+			return set(v, row.AppendUUID(make([]byte, 0, 36), b[:]))
 		}
 	case set != nil:
 		return func(r *stored.Reader, v reflect.Value) error { return set(v, n.bytes(r)) }
@@ -182,6 +162,13 @@ func textSetter(n *node, f *field) func(v reflect.Value, text []byte) error {
 	if f.textual {
 		return func(v reflect.Value, text []byte) error {
 			if err := v.Addr().Interface().(encoding.TextUnmarshaler).UnmarshalText(text); err != nil {
+				return n.errorf("%w", err)
+			}
+			return nil
+		}
+	} else if f.class == isDecimal {
+		return func(v reflect.Value, text []byte) error {
+			if err := row.DecimalAt(v).UnmarshalText(text); err != nil {
 				return n.errorf("%w", err)
 			}
 			return nil
@@ -204,15 +191,15 @@ func decimalReader(n *node, f *field) reader {
 		set = func(v reflect.Value, text []byte) error {
 			x, _ := strconv.ParseFloat(string(text), f.t.Bits())
 			v.SetFloat(x)
-			if back = strconv.AppendFloat(back[:0], x, 'f', -1, f.t.Bits()); !bytes.Equal(back, withoutZeros(text)) {
-				return n.errorf("%s would be rounded in the field %s of type %v: make that a string or a *big.Rat", text, f.path, f.t)
+			if back = strconv.AppendFloat(back[:0], x, 'f', -1, f.t.Bits()); !bytes.Equal(back, row.WithoutZeros(text)) {
+				return n.errorf("%s would be rounded in the field %s of type %v: make that a decimal.Decimal", text, f.path, f.t)
 			}
 			return nil
 		}
 	case f.class == isInt || f.class == isUint:
 		set = func(v reflect.Value, text []byte) error {
-			if u, err := parseDecimal(text, maxDigits, f.scale); err != nil || u.hi != 0 || !setInteger(v, u.lo, u.negative) {
-				return n.errorf("%s does not fit the field %s, which is %v with a scale of %d: give that the tag decimal(%d,%d), or make it a string or a *big.Rat",
+			if u, err := parseDecimal(text, maxDigits, f.scale); err != nil || u.hi != 0 || !row.SetInteger(v, u.lo, u.negative) {
+				return n.errorf("%s does not fit the field %s, which is %v with a scale of %d: give that the tag decimal(%d,%d), or make it a decimal.Decimal",
 					text, f.path, f.t, f.scale, n.precision, n.scale)
 			}
 			return nil
@@ -235,12 +222,4 @@ func decimalReader(n *node, f *field) reader {
 		text = withPoint(text, n.scale)
 		return set(v, text)
 	}
-}
-
-// withoutZeros returns a decimal without the zeros at the end of its fraction.
-func withoutZeros(text []byte) []byte {
-	if bytes.IndexByte(text, '.') < 0 {
-		return text
-	}
-	return bytes.TrimSuffix(bytes.TrimRight(text, "0"), []byte("."))
 }

@@ -22,8 +22,8 @@ import (
 
 // Format returns the format of Parquet files whose rows are values of the struct T. It is for files, not for messages.
 //
-// Each exported field is a column. The tag `parquet:"name"` names it, and `parquet:"-"` leaves it out. A pointer is a
-// column that may be NULL. These options may follow the name:
+// Each exported field is a column. The tag `parquet:"name"` names it, and `parquet:"-"` leaves it out. A pointer or an
+// sql.Null type is a column that may be NULL. These options may follow the name:
 //
 //	date                                                  a time.Time is a day
 //	timestamp-millis, timestamp-micros, timestamp-nanos   the unit of a time.Time; by default microseconds

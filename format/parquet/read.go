@@ -11,6 +11,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/source/reading"
+	"github.com/askback/askback/internal/row"
 	"github.com/askback/askback/internal/stored"
 )
 
@@ -92,12 +93,15 @@ func planPresent(n *node, f *field) (reader, error) {
 		return func(*stored.Reader, reflect.Value) error {
 			return n.errorf("it has a value, and its type allows only NULL")
 		}, nil
+	case f.class == isPointer && row.KindOf(f.t) == row.Null && n.spellsOutNull():
+		group := &field{path: f.path, t: f.t, class: isStruct}
+		if err := group.addMembers(false, nil); err != nil {
+			return nil, err
+		}
+		return planStruct(n, group)
 	case f.class == isPointer:
 		read, err := planPresent(n, f.parts[0])
-		return func(r *stored.Reader, v reflect.Value) error {
-			v.Set(reflect.New(f.t.Elem()))
-			return read(r, v.Elem())
-		}, err
+		return func(r *stored.Reader, v reflect.Value) error { return read(r, row.Fill(v)) }, err
 	case f.class == isAny:
 		own := &field{path: f.path, t: n.goType()}
 		_ = own.classify(false, nil) // each of these types fits
@@ -161,29 +165,27 @@ func planStruct(n *node, f *field) (_ reader, err error) {
 	}, nil
 }
 
-var nameMarks = strings.NewReplacer(" ", "", "_", "", "-", "")
+// spellsOutNull reports whether a node is a group of the two fields of an sql.Null type, as release 0.3 wrote it.
+func (n *node) spellsOutNull() bool {
+	isValid := func(c *node) bool { return row.Alike(c.name, "Valid") }
+	return n.physical == physGroup && len(n.fields) == 2 && slices.ContainsFunc(n.fields, isValid)
+}
 
 // match returns the index of a field's column; -1 if it is optional and has none. The exact name goes before one
 // that is alike, also if it is that of another field.
 func (n *node) match(m *field, all []*field) (int, error) {
-	var exact, alike []int
 	var names []string
-	for i, c := range n.fields {
-		if names = append(names, c.name); c.name == m.name {
-			exact = append(exact, i)
-		} else if strings.EqualFold(nameMarks.Replace(c.name), nameMarks.Replace(m.name)) &&
-			!slices.ContainsFunc(all, func(o *field) bool { return o.name == c.name }) {
-			alike = append(alike, i)
-		}
+	for _, c := range n.fields {
+		names = append(names, c.name)
 	}
-	if exact != nil {
-		alike = exact
-	}
+	alike := row.Match(m.name, names, func(name string) bool {
+		return slices.ContainsFunc(all, func(o *field) bool { return o.name == name })
+	})
 	switch {
 	case len(alike) == 1:
 		return alike[0], nil
-	case len(exact) > 1:
-		return 0, n.fields[exact[0]].errorf("two columns have this name")
+	case len(alike) > 1 && names[alike[0]] == m.name:
+		return 0, n.fields[alike[0]].errorf("two columns have this name")
 	case len(alike) > 1:
 		return 0, m.errorf("it matches the columns %q and %q: name one in its tag", names[alike[0]], names[alike[1]])
 	case m.optional:

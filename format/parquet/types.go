@@ -2,25 +2,23 @@ package parquet
 
 import (
 	"cmp"
-	"encoding"
 	"errors"
 	"fmt"
-	"math/big"
 	"reflect"
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/internal/row"
 )
 
 // A class is how a Go type is written and read.
 type class byte
 
 const (
-	isUnfit class = iota
-	isPointer
+	isUnfit   class = iota
+	isPointer       // or an sql.Null type
 	isStruct
 	isList
 	isMap
@@ -35,11 +33,15 @@ const (
 	isTime
 	isDuration
 	isRat
+	isDecimal
 	isOpaque // only its methods for text can handle it
 )
 
-var classes = map[reflect.Type]class{
-	reflect.TypeFor[time.Time](): isTime, reflect.TypeFor[time.Duration](): isDuration, reflect.TypeFor[big.Rat](): isRat, reflect.TypeFor[any](): isAny,
+var classes = map[row.Kind]class{
+	row.Pointer: isPointer, row.Null: isPointer, row.Struct: isStruct, row.List: isList, row.Map: isMap, row.Any: isAny,
+	row.Bool: isBool, row.Int: isInt, row.Uint: isUint, row.Float: isFloat, row.Text: isString, row.Bytes: isBytes,
+	row.UUID: isArray, row.Fixed: isArray, row.Time: isTime, row.Duration: isDuration, row.Rat: isRat,
+	row.Decimal: isDecimal,
 }
 
 // A field is a Go type in its place within the type of a row.
@@ -50,6 +52,7 @@ type field struct {
 	t       reflect.Type
 	class   class
 	isKey   bool     // of a map
+	isHeld  bool     // by a pointer
 	textual bool     // it has MarshalText, or for reading UnmarshalText
 	parts   []*field // the fields of a struct; key and value of a map; else the element, if any
 }
@@ -78,9 +81,9 @@ func (f *field) errorf(format string, args ...any) error {
 // describe returns the field of a whole row.
 func describe(t reflect.Type, writing bool) (*field, error) {
 	f := &field{t: t}
-	if t.Kind() == reflect.Struct && classes[t] == isUnfit {
+	if t.Kind() == reflect.Struct && !row.IsValue(t) && t != row.RatType {
 		f.class = isStruct
-		return f, f.addMembers(t, nil, writing, []reflect.Type{t})
+		return f, f.addMembers(writing, []reflect.Type{t})
 	}
 	if writing || t != reflect.TypeFor[map[string]any]() {
 		return nil, errors.New("a row is a struct with a field for each column")
@@ -92,42 +95,31 @@ func describe(t reflect.Type, writing bool) (*field, error) {
 func lostFields(t reflect.Type, writing bool) error {
 	inlines := func(f reflect.StructField) bool { return isGroup(f.Type, writing) }
 	isColumn := func(_ reflect.Type, f reflect.StructField) bool {
-		return f.IsExported() && (classes[f.Type] != isUnfit || hasText(f.Type, writing))
+		return f.IsExported() && (row.KindOf(f.Type) >= row.Any || hasText(f.Type, writing))
 	}
 	return codec.Mapping{Tag: "parquet", Inlines: inlines, Whole: isColumn}.Lost(t, "")
 }
 
 // isGroup reports whether a type is a struct whose fields are columns.
 func isGroup(t reflect.Type, writing bool) bool {
-	return classOf(t) == isStruct && !hasText(t, writing)
+	return t.Kind() == reflect.Struct && !row.IsValue(t) && t != row.RatType && !hasText(t, writing)
 }
 
 func classOf(t reflect.Type) class {
-	switch k, zero := t.Kind(), reflect.Zero(t); {
-	case classes[t] != isUnfit:
-		return classes[t]
-	case zero.CanInt():
-		return isInt
-	case zero.CanUint():
-		return isUint
-	case zero.CanFloat():
-		return isFloat
-	case k == reflect.Slice && t.Elem().Kind() == reflect.Uint8:
-		return isBytes
-	case k == reflect.Array && t.Elem().Kind() == reflect.Uint8 && t.Len() > 0 && t.Len() < 1<<15:
-		return isArray
+	class := classes[row.KindOf(t)]
+	if t.Kind() == reflect.Array && (class != isArray || t.Len() == 0 || t.Len() >= 1<<15) {
+		return isUnfit
 	}
-	return map[reflect.Kind]class{reflect.Pointer: isPointer, reflect.Struct: isStruct, reflect.Slice: isList, reflect.Map: isMap,
-		reflect.Bool: isBool, reflect.String: isString}[t.Kind()]
+	return class
 }
 
 // hasText reports whether a type has a form as text, and that is not just the form of a field that it embeds.
 func hasText(t reflect.Type, writing bool) bool {
-	method := reflect.TypeFor[encoding.TextUnmarshaler]()
+	method := row.TextReader
 	if writing {
-		method = reflect.TypeFor[encoding.TextMarshaler]()
+		method = row.TextWriter
 	}
-	return classes[t] == isUnfit && reflect.PointerTo(t).Implements(method) && !codec.Hides(t, method.Method(0).Name)
+	return t != row.TimeType && t != row.RatType && row.Has(t, method) && !codec.Hides(t, method.Method(0).Name)
 }
 
 // classify sets the class and the parts. Above has the types that hold this one.
@@ -139,9 +131,15 @@ func (f *field) classify(writing bool, above []reflect.Type) error {
 	if f.textual && f.class < isAny {
 		f.class = isOpaque
 	}
+	if row.KindOf(f.t) == row.Null && (f.isHeld || row.Nullable(row.Nullable(f.t)) != nil) {
+		f.class = isStruct // a column has only one NULL
+	}
 	switch {
-	case f.class == isUnfit, f.class == isAny && writing, f.class == isPointer && f.t.Elem().Kind() == reflect.Pointer:
+	case f.class == isUnfit, f.class == isAny && writing, f.t.Kind() == reflect.Pointer && f.t.Elem().Kind() == reflect.Pointer:
 		return f.errorf("Parquet has no type for %v: choose another, or give the field the tag `parquet:\"-\"`", f.t)
+	case f.class == isPointer:
+		f.parts = []*field{{tag: f.tag, path: f.path, t: row.Nullable(f.t), isHeld: true}}
+		return f.parts[0].classify(writing, above)
 	case f.class == isMap:
 		key := &field{tag: tag{name: "key"}, path: f.path, t: f.t.Key(), isKey: true}
 		if err := key.classify(writing, above); err != nil || key.class <= isAny {
@@ -149,13 +147,13 @@ func (f *field) classify(writing bool, above []reflect.Type) error {
 		}
 		f.parts = append(f.parts, key)
 		fallthrough
-	case f.class == isPointer || f.class == isList:
+	case f.class == isList:
 		f.parts = append(f.parts, &field{tag: f.tag, path: f.path, t: f.t.Elem()})
 		return f.parts[len(f.parts)-1].classify(writing, above)
 	case !f.takesOption():
 		return f.errorf("the option %s of its tag is not for %v", f.option, f.t)
 	case f.class == isStruct:
-		return f.addMembers(f.t, nil, writing, above)
+		return f.addMembers(writing, above)
 	}
 	return nil
 }
@@ -169,27 +167,30 @@ func (f *field) takesOption() bool {
 	case "uuid":
 		return f.class == isArray && f.t.Len() == 16
 	case "decimal":
-		return f.textual || slices.Contains([]class{isInt, isUint, isFloat, isString, isRat}, f.class)
+		return f.textual || slices.Contains([]class{isInt, isUint, isFloat, isString, isRat, isDecimal}, f.class)
 	}
 	return true
 }
 
 // addMembers adds the fields of a struct, with those of the structs that it embeds. As in Go, a field hides a deeper one.
-func (f *field) addMembers(t reflect.Type, index []int, writing bool, above []reflect.Type) (err error) {
-	for s := range t.Fields() {
-		m := &field{path: joinPath(f.path, s.Name), index: slices.Concat(index, s.Index), t: s.Type}
+func (f *field) addMembers(writing bool, above []reflect.Type) (err error) {
+	inlines := func(s reflect.StructField) bool {
+		tag, err := parseTag(s.Tag.Get("parquet"))
+		return s.Anonymous && err == nil && tag.name == "" && isGroup(s.Type, writing)
+	}
+	var all []*field
+	for _, s := range row.Fields(f.t, "parquet", inlines) {
+		m := &field{path: joinPath(f.path, s.Name), index: s.Index, t: s.Type}
 		if m.tag, err = parseTag(s.Tag.Get("parquet")); err != nil {
 			return m.errorf("%w", err)
 		}
-		switch embedded := s.Anonymous && m.name == ""; {
+		switch {
 		case m.name == "-":
-		case embedded && isGroup(s.Type, writing):
-			err = f.addMembers(s.Type, m.index, writing, above)
-		case embedded && s.Type.Kind() == reflect.Pointer:
+		case s.Anonymous && m.name == "" && s.Type.Kind() == reflect.Pointer:
 			err = m.errorf("it is an embedded pointer: embed the struct itself, or give the field a name")
 		case s.IsExported():
 			m.name = cmp.Or(m.name, s.Name)
-			f.parts, err = append(f.parts, m), m.classify(writing, above)
+			all, err = append(all, m), m.classify(writing, above)
 		case s.Tag.Get("parquet") != "":
 			err = m.errorf("it has a tag, and is not exported: begin its name with a capital")
 		}
@@ -197,21 +198,15 @@ func (f *field) addMembers(t reflect.Type, index []int, writing bool, above []re
 			return err
 		}
 	}
-	if index != nil {
-		return nil
+	visible, ambiguous := row.Visible(all, func(m *field) (string, int) { return m.name, len(m.index) })
+	if ambiguous != nil {
+		m := ambiguous[len(ambiguous)-1]
+		return m.errorf("another field has the name %q too: rename one in its tag", m.name)
 	}
-	all := slices.Clone(f.parts)
-	f.parts = slices.DeleteFunc(f.parts, func(m *field) bool {
-		return slices.ContainsFunc(all, func(o *field) bool { return o.name == m.name && len(o.index) < len(m.index) })
-	})
-	for i, m := range f.parts {
-		if slices.ContainsFunc(f.parts[:i], func(o *field) bool { return o.name == m.name }) {
-			return m.errorf("another field has the name %q too: rename one in its tag", m.name)
-		}
+	if visible == nil {
+		return f.errorf("%v has no exported field", f.t)
 	}
-	if len(f.parts) == 0 {
-		return f.errorf("%v has no exported field", t)
-	}
+	f.parts = visible
 	return nil
 }
 

@@ -14,11 +14,11 @@ import (
 	"strconv"
 	"time"
 	"unicode/utf8"
-	"unsafe"
 
 	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/connector/source/reading"
+	"github.com/askback/askback/internal/row"
 	"github.com/askback/askback/internal/stored"
 )
 
@@ -76,10 +76,11 @@ func (e *encoder) plan(f *field, n *node) (writer, error) {
 		n.optional = true
 		write, err := e.plan(f.parts[0], n)
 		return func(dst []byte, v reflect.Value) ([]byte, error) {
-			if v.IsNil() {
+			held, ok := row.Held(v)
+			if !ok {
 				return append(dst, 0), nil
 			}
-			return write(append(dst, 1), v.Elem())
+			return write(append(dst, 1), held)
 		}, err
 	case isList:
 		n.physical, n.fields = physList, []*node{{name: "element"}}
@@ -168,7 +169,7 @@ func (e *encoder) planLeaf(f *field, n *node) (writer, error) {
 	switch {
 	case f.kind == "decimal":
 		return e.planDecimal(f, n), nil
-	case f.textual && f.kind == "":
+	case (f.textual || f.class == isDecimal) && f.kind == "":
 		n.physical, n.logical = physBytes, asText
 		textOf := textWriter(f)
 		return func(dst []byte, v reflect.Value) (_ []byte, err error) {
@@ -242,14 +243,11 @@ func errNotText(f *field) error {
 	return f.errorf("its text is not valid UTF-8, which makes readers refuse the file: use strings.ToValidUTF8, or write a []byte")
 }
 
-// timeAt spares the lookup of a type that reflect.Value.Addr makes.
-func timeAt(v reflect.Value) *time.Time { return (*time.Time)(unsafe.Pointer(v.UnsafeAddr())) }
-
 func (e *encoder) planTime(f *field, n *node) writer {
 	if f.kind == "date" {
 		n.physical, n.logical = physInt32, asDate
 		return func(dst []byte, v reflect.Value) ([]byte, error) {
-			t := timeAt(v)
+			t := row.TimeAt(v)
 			year, month, day := t.Date()
 			days := time.Date(year, month, day, 0, 0, 0, 0, time.UTC).Unix() / 86400
 			if days != int64(int32(days)) {
@@ -262,7 +260,7 @@ func (e *encoder) planTime(f *field, n *node) writer {
 	perSecond, nanos := tens[n.scale], int32(tens[9-n.scale])
 	limit := math.MaxInt64 / perSecond
 	return func(dst []byte, v reflect.Value) ([]byte, error) {
-		t := timeAt(v)
+		t := row.TimeAt(v)
 		seconds, part := t.Unix(), int32(t.Nanosecond())
 		if seconds >= limit || seconds < -limit {
 			return dst, f.errorf("%v is beyond the range of its unit: choose a coarser one, or write a nil pointer", *t)
@@ -309,6 +307,8 @@ func textWriter(f *field) writer {
 		case f.textual:
 			text, err := v.Addr().Interface().(encoding.TextMarshaler).MarshalText()
 			return append(dst, text...), err
+		case f.class == isDecimal:
+			return row.DecimalAt(v).AppendText(dst)
 		case f.class == isInt:
 			return withPoint(strconv.AppendInt(dst, v.Int(), 10), f.scale), nil
 		case f.class == isUint:

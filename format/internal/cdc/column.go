@@ -6,11 +6,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strconv"
 	"strings"
-	"unicode"
+
+	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/internal/row"
 )
 
 // A column is a field of a row.
@@ -19,23 +22,23 @@ type column struct {
 	index                     []int
 	declared                  *Schema // by its tag, for events without a schema
 	optional, defaults, short bool
-	checked                   bool // by checkDocument
+	checked                   bool   // by checkDocument
+	first                     string // of a field without a tag, the name that is sought first; see spell
 }
 
-func columnsOf(row reflect.Type) (all []column, err error) {
-	if row.Kind() != reflect.Struct {
-		return nil, fmt.Errorf("debezium: the rows are of type %v: give a struct with a field for each column that you need", row)
+func columnsOf(t reflect.Type) (all []column, err error) {
+	if t.Kind() != reflect.Struct {
+		return nil, fmt.Errorf("debezium: the rows are of type %v: give a struct with a field for each column that you need", t)
 	}
-	var whole []int // the index of the last field that is one column, or left out
-	for _, f := range reflect.VisibleFields(row) {
-		tag := f.Tag.Get("db")
-		if whole != nil && len(f.Index) > len(whole) && slices.Equal(f.Index[:len(whole)], whole) || inlined(f) {
+	for _, f := range row.Fields(t, "db", inlined) {
+		visible, _ := t.FieldByName(f.Name) // a table keeps the fields that have not changed by their names in Go
+		if !f.IsExported() || !slices.Equal(visible.Index, f.Index) {
 			continue
 		}
-		if whole = f.Index; tag == "-" || !f.IsExported() {
-			continue
+		c := column{name: nameOf(f.StructField), field: f.Name, index: f.Index, declared: unknown}
+		if f.Tag.Get("db") == "" {
+			c.first = row.DefaultColumn(f.Name)
 		}
-		c := column{name: cmp.Or(tag, snake(f.Name)), field: f.Name, index: f.Index, declared: unknown}
 		for word := range strings.SplitSeq(f.Tag.Get("debezium"), ",") {
 			name, scale, _ := strings.Cut(word, "=")
 			_, noScale := strconv.Atoi(scale)
@@ -62,20 +65,45 @@ func columnsOf(row reflect.Type) (all []column, err error) {
 
 // inlined reports whether a field is a struct whose fields count as those of the row.
 func inlined(f reflect.StructField) bool {
-	return f.Anonymous && f.Tag.Get("db") == "" && f.Type.Kind() == reflect.Struct && !hasForm(f.Type)
+	if !row.Embeds(f) || f.Tag.Get("db") != "" {
+		return false
+	}
+	if scans(f.Type) {
+		return codec.Hides(f.Type, "Scan", "db")
+	}
+	return !hasForm(f.Type) || codec.Hides(f.Type, "UnmarshalText", "db")
 }
 
-// snake returns a Go name as the PostgreSQL connector does: UserID is user_id, HTTPCode http_code.
-func snake(name string) string {
-	var b strings.Builder
-	runes := []rune(name)
-	for i, r := range runes {
-		if i > 0 && unicode.IsUpper(r) && (!unicode.IsUpper(runes[i-1]) && runes[i-1] != '_' || i+1 < len(runes) && unicode.IsLower(runes[i+1])) {
-			b.WriteByte('_')
-		}
-		b.WriteRune(unicode.ToLower(r))
+// nameOf returns the usual name of a field's column.
+func nameOf(f reflect.StructField) string { return cmp.Or(f.Tag.Get("db"), row.Snake(f.Name)) }
+
+// find returns the value of one of some columns in a row. It sets the column's name to that which the row has for it;
+// see row.Column.
+func (c *column) find(values map[string]any, all []column) (value any, has bool) {
+	if c.first == "" {
+		value, has = values[c.name]
+		return value, has
 	}
-	return b.String()
+	for _, name := range [...]string{c.first, c.name} {
+		value, has = values[name]
+		if has {
+			c.name = name
+			return value, true
+		}
+	}
+	for name := range values {
+		has = has || row.Alike(name, c.first)
+	}
+	if !has {
+		return nil, false
+	}
+	var others []string
+	for _, other := range all {
+		others = append(others, other.name)
+	}
+	c.name = row.Column(c.field, slices.Collect(maps.Keys(values)), others)
+	value, has = values[c.name]
+	return value, has
 }
 
 // set sets a field to the value of its column.

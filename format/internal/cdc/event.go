@@ -101,7 +101,7 @@ func (d *decoder) decode(ctx context.Context, id, record []byte, v any) error {
 	var unchanged []string
 	for i := range d.columns {
 		c := &d.columns[i]
-		value, has := after[c.name]
+		value, has := c.find(after, d.columns)
 		field, s := change.Field(2).FieldByIndex(c.index), schema.field(c.name)
 		switch {
 		case !has && c.optional:

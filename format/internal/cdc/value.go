@@ -13,6 +13,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/askback/askback/internal/row"
 )
 
 // units are those of the types that count time. Kafka Connect's three have the names of Debezium's.
@@ -23,20 +25,16 @@ var units = map[string]time.Duration{
 
 const unitNames = "Date, Timestamp, MicroTimestamp, NanoTimestamp, Time, MicroTime, NanoTime, MicroDuration"
 
-var timeType, durationType = reflect.TypeFor[time.Time](), reflect.TypeFor[time.Duration]()
+var timeType, durationType = row.TimeType, row.DurationType
 
-func scans(t reflect.Type) bool {
-	return reflect.PointerTo(t).Implements(reflect.TypeFor[sql.Scanner]())
-}
+func scans(t reflect.Type) bool { return row.Has(t, row.SQLReader) }
 
 // hasForm reports whether a type says itself how it is read.
-func hasForm(t reflect.Type) bool {
-	return scans(t) || reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextUnmarshaler]())
-}
+func hasForm(t reflect.Type) bool { return row.Has(t, row.SQLReader, row.TextReader) }
 
 func holdsNull(t reflect.Type) bool {
 	k := t.Kind()
-	return k == reflect.Pointer || k == reflect.Slice || k == reflect.Map || scans(t) && reflect.New(t).Interface().(sql.Scanner).Scan(nil) == nil
+	return k == reflect.Pointer || k == reflect.Interface || k == reflect.Slice || k == reflect.Map || scans(t) && reflect.New(t).Interface().(sql.Scanner).Scan(nil) == nil
 }
 
 // A decimal is the text of an exact number.
@@ -104,12 +102,10 @@ func assign(to reflect.Value, s *Schema, value any) error {
 		return nil
 	case value == nil:
 		return fmt.Errorf("it is NULL, which %v cannot hold: make the field a pointer", t)
-	case t.Kind() == reflect.Pointer:
-		to.Set(reflect.New(t.Elem()))
-		return assign(to.Elem(), s, value)
-	case t.PkgPath() == "database/sql" && strings.HasPrefix(t.Name(), "Null"):
-		to.Field(1).SetBool(true)
-		return assign(to.Field(0), s, value)
+	case row.Nullable(t) != nil:
+		return assign(row.Fill(to), s, value)
+	case row.StandsFor(t) != t:
+		return assign(row.As(to, row.StandsFor(t)), s, value)
 	}
 	meant, err := meaning(s, value)
 	if n, is := value.(json.Number); is && (to.CanInt() && t != durationType || to.CanUint()) { // a count of time stays a count
@@ -141,8 +137,14 @@ func convert(to reflect.Value, s *Schema, meant any) (err error) {
 	case reflect.TypeOf(meant) == t:
 		to.Set(reflect.ValueOf(meant))
 		return nil
+	case reflect.TypeOf(meant) == timeType && scanner == nil && row.KindOf(t) == row.Time:
+		*row.TimeAt(to) = meant.(time.Time)
+		return nil
 	case t == timeType && isText:
 		at, err := time.Parse(time.RFC3339Nano, text)
+		if err != nil {
+			at, err = row.ParseTime([]byte(text))
+		}
 		if err != nil && s != unknown { // an IsoDate
 			at, err = time.Parse("2006-01-02Z07:00", text)
 		}
@@ -169,6 +171,10 @@ func convert(to reflect.Value, s *Schema, meant any) (err error) {
 			return nil
 		}
 	case []byte:
+		if t.Kind() == reflect.Array && t.Elem().Kind() == reflect.Uint8 && t.Len() == len(v) {
+			copy(to.Bytes(), v)
+			return nil
+		}
 		text, isText = string(v), t.Kind() == reflect.String || isBytes(t)
 	case []any:
 		if t.Kind() == reflect.Slice {
@@ -187,7 +193,17 @@ func convert(to reflect.Value, s *Schema, meant any) (err error) {
 	case isBytes(t) && isText && s != unknown:
 		to.SetBytes([]byte(text))
 	case isText && (t.Kind() == reflect.Struct || t.Kind() == reflect.Map || t.Kind() == reflect.Slice && !isBytes(t)):
-		return json.Unmarshal([]byte(text), to.Addr().Interface())
+		return row.ReadInJSON(t).Unmarshal([]byte(text), to)
+	case isText && t.Kind() == reflect.Interface && strings.HasSuffix(s.Name, ".Json"):
+		return row.ReadInJSON(t).Unmarshal([]byte(text), to)
+	case isText && t.Kind() == reflect.Array && row.KindOf(t) == row.UUID:
+		id, ok := row.ParseUUID([]byte(text))
+		if !ok {
+			return errMisfit
+		}
+		copy(to.Bytes(), id[:])
+	case t.Kind() == reflect.Bool && isNumber && (number == "0" || number == "1"): // MySQL's BOOLEAN is a TINYINT
+		to.SetBool(number == "1")
 	case to.CanFloat() && isNumber:
 		f, err := strconv.ParseFloat(string(number), t.Bits())
 		to.SetFloat(f)

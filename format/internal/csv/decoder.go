@@ -6,7 +6,6 @@ import (
 	"encoding"
 	"errors"
 	"fmt"
-	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -17,6 +16,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/base/sizes"
 	source "github.com/askback/askback/internal/connector/source/reading"
+	rows "github.com/askback/askback/internal/row"
 	"github.com/askback/askback/internal/stored/rules"
 )
 
@@ -241,7 +241,7 @@ func (d *Decoder) checkWidth() error {
 			continue
 		}
 		joined := slices.Concat(a.text, []byte(","), b.text)
-		if d.number.parse(joined, '.') == nil || f.kind == kindFloat && d.Decimal != '.' && d.number.parse(joined, ',') == nil {
+		if d.number.parse(joined, '.') == nil || f.kind >= kindDecimal && d.Decimal != '.' && d.number.parse(joined, ',') == nil {
 			return fmt.Errorf("%s, so %s may be one number or two cells: put the number in quotes, or end the header with a comma too",
 				counts(), show(joined))
 		}
@@ -262,23 +262,23 @@ func (d *Decoder) CheckBreaks(record []byte) error {
 	}
 	c := d.row.cells[i]
 	without := slices.Concat(record[:c.at], c.text, record[c.at+len(c.text)+2:])
-	rows := 0
+	records := 0
 	for line := range bytes.FieldsFuncSeq(without, endsLine) {
 		if len(bytes.Trim(line, string(d.sep)+" ")) == 0 {
 			continue
 		}
 		// A bad row between the first and the last does not make them text.
 		if d.isData(line) && !d.short {
-			rows++
-		} else if rows == 0 {
+			records++
+		} else if records == 0 {
 			return nil
 		}
 	}
-	if rows < 2 || rows < 3 && !d.typed {
+	if records < 2 || records < 3 && !d.typed {
 		return nil
 	}
 	return fmt.Errorf("%s: the quotes around %s enclose %d lines that read as rows: remove the stray quotes, or, if it is one value, "+
-		"put every cell of the row in quotes", d.column(i), show(c.text), rows)
+		"put every cell of the row in quotes", d.column(i), show(c.text), records)
 }
 
 // set sets a field. Its error goes on a sentence that begins with the cell's text. Literal
@@ -294,8 +294,7 @@ func (d *Decoder) set(f *field, text []byte, literal bool) error {
 		if len(text) == 0 && !(literal && f.quotesCount()) || f.kind.typed() && isNull(text) {
 			return nil
 		}
-		v.Set(reflect.New(v.Type().Elem()))
-		v = v.Elem()
+		v = rows.Fill(v)
 	} else if f.kind.typed() && (len(text) == 0 || isNull(text)) {
 		return fmt.Errorf("is no value: fill the cell, or make the field %s a *%v, which is then nil", f.path, v.Type())
 	}
@@ -307,9 +306,22 @@ func (d *Decoder) set(f *field, text []byte, literal bool) error {
 			v.SetBytes(bytes.Clone(text))
 		}
 	case kindText:
-		if err := v.Addr().Interface().(encoding.TextUnmarshaler).UnmarshalText(text); err != nil {
+		err := v.Addr().Interface().(encoding.TextUnmarshaler).UnmarshalText(text)
+		if err != nil && f.isTime && len(trim(text)) > 0 {
+			*rows.TimeAt(v), err = d.clock.parse(trim(text))
+			return err
+		}
+		if err != nil {
 			return fmt.Errorf("is no %v: %w", v.Type(), err)
 		}
+	case kindUUID:
+		id, ok := rows.ParseUUID(text)
+		if !ok {
+			return errors.New("is no UUID: want 32 hexadecimal digits, with hyphens after the 8th, 12th, 16th and 20th")
+		}
+		copy(v.Bytes(), id[:])
+	case kindDecimal:
+		return d.number.parseDecimal(rows.DecimalAt(v), text, d.Decimal)
 	case kindBool:
 		yes := isWord(text, "true", "1", "yes", "y", "t", "on", "wahr", "ja", "vrai", "oui")
 		if !yes && !isWord(text, "false", "0", "no", "n", "f", "off", "falsch", "nein", "faux", "non") {
@@ -318,7 +330,7 @@ func (d *Decoder) set(f *field, text []byte, literal bool) error {
 		v.SetBool(yes)
 	case kindTime:
 		t, err := d.clock.parse(text)
-		*v.Addr().Interface().(*time.Time) = t
+		*rows.TimeAt(v) = t
 		return err
 	case kindDuration:
 		span, err := time.ParseDuration(string(unguard(text)))

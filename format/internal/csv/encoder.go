@@ -16,6 +16,7 @@ import (
 
 	"github.com/askback/askback/internal/base/sizes"
 	source "github.com/askback/askback/internal/connector/source/reading"
+	rows "github.com/askback/askback/internal/row"
 )
 
 // An Encoder encodes rows, on one goroutine. A Decoder with the same options reads them as the
@@ -119,7 +120,14 @@ func (e *Encoder) appendCells(dst []byte, quoteAll bool) (_ []byte, doubtful boo
 		if i > 0 {
 			dst = utf8.AppendRune(dst, e.sep)
 		}
-		if f == nil || f.pointer && f.place.IsNil() {
+		var v reflect.Value
+		present := f != nil
+		if present && f.pointer {
+			v, present = rows.Held(f.place)
+		} else if present {
+			v = f.place
+		}
+		if !present {
 			if e.null == "" && e.sep == ' ' {
 				return dst, false, fmt.Errorf("column %q has no value, and would vanish between spaces: give format.Null a word for that", e.names[i])
 			}
@@ -128,7 +136,6 @@ func (e *Encoder) appendCells(dst []byte, quoteAll bool) (_ []byte, doubtful boo
 			}
 			continue
 		}
-		v := reflect.Indirect(f.place)
 		if e.text, err = e.appendValue(e.text[:0], f, v); err != nil {
 			return dst, false, fmt.Errorf("field %s: %w", f.path, err)
 		}
@@ -166,7 +173,11 @@ func (e *Encoder) appendValue(dst []byte, f *field, v reflect.Value) ([]byte, er
 	case kindDuration:
 		return e.guard(append(dst, time.Duration(v.Int()).String()...)), nil
 	case kindTime:
-		return e.appendTime(dst, *v.Addr().Interface().(*time.Time))
+		return e.appendTime(dst, *rows.TimeAt(v))
+	case kindUUID:
+		return rows.AppendUUID(dst, v.Bytes()), nil
+	case kindDecimal:
+		return e.appendDecimal(dst, v)
 	}
 	text, err := v.Addr().Interface().(encoding.TextMarshaler).MarshalText()
 	switch dst = append(dst, text...); {
@@ -198,6 +209,22 @@ func (e *Encoder) appendFloat(dst []byte, x float64, bits int) ([]byte, error) {
 		dst = append(dst, '0') // 1.234 has two readings, and 1.2340 has one
 	}
 	return dst, nil
+}
+
+// appendDecimal appends an exact number so that it reads back with its scale.
+func (e *Encoder) appendDecimal(dst []byte, v reflect.Value) ([]byte, error) {
+	dst, err := rows.DecimalAt(v).AppendText(dst)
+	switch point := bytes.IndexByte(dst, '.'); {
+	case point < 0:
+	case e.Decimal == ',':
+		dst[point] = ','
+	case e.Decimal == 0 && len(dst)-point == 4:
+		whole := bytes.TrimPrefix(dst[:point], []byte("-"))
+		if len(whole) <= 3 && whole[0] != '0' {
+			dst = append(dst, "e0"...) // 1.234 has two readings, and 1.2340 has another scale
+		}
+	}
+	return dst, err
 }
 
 func (e *Encoder) appendTime(dst []byte, t time.Time) ([]byte, error) {

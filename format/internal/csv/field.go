@@ -2,12 +2,10 @@ package csv
 
 import (
 	"bytes"
-	"encoding"
 	"fmt"
 	"reflect"
 	"slices"
 	"strings"
-	"time"
 	"unicode"
 	"unicode/utf8"
 
@@ -15,6 +13,7 @@ import (
 
 	"github.com/askback/askback/internal/codec"
 	source "github.com/askback/askback/internal/connector/source/reading"
+	rows "github.com/askback/askback/internal/row"
 )
 
 // A kind is how the cells of a field are read and written.
@@ -26,11 +25,18 @@ const (
 	kindText // by its methods
 	kindInt
 	kindUint
+	kindDecimal
 	kindFloat
 	kindBool
 	kindTime
 	kindDuration
+	kindUUID
 )
+
+var kinds = map[rows.Kind]kind{
+	rows.Text: kindString, rows.Bytes: kindBytes, rows.Int: kindInt, rows.Uint: kindUint, rows.Decimal: kindDecimal,
+	rows.Float: kindFloat, rows.Bool: kindBool, rows.Time: kindTime, rows.Duration: kindDuration, rows.UUID: kindUUID,
+}
 
 // typed reports whether the kind refuses words, and so tells a row of data from a header.
 func (k kind) typed() bool { return k >= kindInt }
@@ -41,9 +47,14 @@ type field struct {
 	key      string // see keyOf
 	path     string // in Go
 	kind     kind
-	pointer  bool
+	pointer  bool // or an sql.Null type
+	isTime   bool // though it has the kind kindText
 	optional bool
 	place    reflect.Value // the field, in the one struct that a decoder or an encoder works on
+
+	// An sql.Null type has a field for each of its two parts. Both have the same whole, which takes their place where a
+	// table has one column for the type.
+	whole *field
 }
 
 // mayBeEmpty reports whether an empty cell can be a value of the field.
@@ -53,14 +64,14 @@ func (f *field) mayBeEmpty() bool { return f.pointer || !f.kind.typed() }
 func (f *field) quotesCount() bool { return f.pointer && f.kind <= kindBytes }
 
 var (
-	unmarshaler = reflect.TypeFor[encoding.TextUnmarshaler]()
-	marshaler   = reflect.TypeFor[encoding.TextMarshaler]()
+	unmarshaler = rows.TextReader
+	marshaler   = rows.TextWriter
 )
 
 // fieldsOf returns the fields of the struct at a place. Needed is the interface of a type with a
 // text form of its own.
 func fieldsOf(place reflect.Value, needed reflect.Type) ([]*field, error) {
-	if place.Kind() != reflect.Struct || place.Type() == reflect.TypeFor[time.Time]() {
+	if place.Kind() != reflect.Struct || rows.IsValue(place.Type()) {
 		return nil, fmt.Errorf("format.CSV[%v]: want a struct with a field for each column", place.Type())
 	}
 	fields, err := appendFields(nil, place, field{}, needed)
@@ -86,13 +97,17 @@ func lossOf(value any, how string, needed reflect.Type) source.Loss {
 
 // appendFields appends the fields of a struct; outer has the beginnings of their names and paths.
 func appendFields(fields []*field, of reflect.Value, outer field, needed reflect.Type) ([]*field, error) {
-	for sf, place := range of.Fields() {
-		tag := sf.Tag.Get("csv")
-		if tag == "-" || !sf.IsExported() && !sf.Anonymous {
+	inlines := func(f reflect.StructField) bool {
+		k, lacks := kindOf(f.Type, needed)
+		return rows.Embeds(f) && f.Tag.Get("csv") == "" && k == 0 && !lacks
+	}
+	for _, sf := range rows.Fields(of.Type(), "csv", inlines) {
+		tag, place := sf.Tag.Get("csv"), of.FieldByIndex(sf.Index)
+		if !sf.IsExported() && !sf.Anonymous {
 			continue
 		}
 		name, optional := strings.CutSuffix(tag, ",optional")
-		f := field{name: outer.name + name, path: outer.path + sf.Name, optional: optional || outer.optional}
+		f := field{name: outer.name + name, path: outer.path + sf.Path, optional: optional || outer.optional}
 		if strings.HasSuffix(name, ",omitempty") {
 			return nil, fmt.Errorf(`field %s: the tag has no option omitempty: use a pointer for empty cells, `+
 				`and ",optional" for a column that may be missing`, f.path)
@@ -118,7 +133,10 @@ func appendFields(fields []*field, of reflect.Value, outer field, needed reflect
 			if err != nil {
 				return nil, err
 			}
-			if len(more) > len(fields) || t.Size() == 0 || sf.Anonymous && !t.ConvertibleTo(reflect.TypeFor[time.Time]()) {
+			if rows.KindOf(t) == rows.Null {
+				f.standFor(more[len(fields):], needed)
+			}
+			if len(more) > len(fields) || t.Size() == 0 || sf.Anonymous {
 				fields = more
 				continue
 			}
@@ -127,6 +145,7 @@ func appendFields(fields []*field, of reflect.Value, outer field, needed reflect
 			return nil, fmt.Errorf("field %s of type %v does not fit into a cell: give the type a method %s, or the field the tag `csv:\"-\"`",
 				f.path, sf.Type, needed.Method(0).Name)
 		}
+		f.isTime = rows.KindOf(t) == rows.Time && !rows.Overrides(t, needed)
 		if f.key = keyOf([]byte(f.name)); f.key == "" {
 			return nil, fmt.Errorf("field %s: %q is no name of a column", f.path, f.name)
 		}
@@ -138,36 +157,34 @@ func appendFields(fields []*field, of reflect.Value, outer field, needed reflect
 	return fields, nil
 }
 
+// standFor makes a field of an sql.Null type the whole of its parts, if its value fits into a cell.
+func (f *field) standFor(parts []*field, needed reflect.Type) {
+	k, _ := kindOf(rows.Nullable(f.place.Type()), needed)
+	if k == 0 {
+		return
+	}
+	whole := *f
+	whole.kind, whole.pointer, whole.key, whole.isTime = k, true, keyOf([]byte(f.name)), parts[0].isTime
+	for _, part := range parts {
+		part.whole = &whole
+	}
+}
+
 // kindOf returns the kind of a type, 0 if it has none. A type with only the other half of a text
 // form lacks a method: by its kind it would be read in one way and written in another.
 func kindOf(t, needed reflect.Type) (k kind, lacks bool) {
-	switch p := reflect.PointerTo(t); {
-	case t == reflect.TypeFor[time.Time]():
-		return kindTime, false
-	case t == reflect.TypeFor[time.Duration]():
-		return kindDuration, false
+	k = kinds[rows.KindOf(t)]
+	switch {
+	case t == rows.TimeType, k == kindDecimal && !rows.Overrides(t, marshaler, unmarshaler):
+		return k, false
 	case codec.Hides(t, needed.Method(0).Name, "csv"): // the method is that of one field of several
 		return 0, false
-	case p.Implements(needed):
+	case rows.Has(t, needed):
 		return kindText, false
-	case p.Implements(marshaler) || p.Implements(unmarshaler):
+	case rows.Has(t, marshaler, unmarshaler):
 		return 0, true
 	}
-	switch zero := reflect.Zero(t); {
-	case t.Kind() == reflect.String:
-		return kindString, false
-	case t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8:
-		return kindBytes, false
-	case t.Kind() == reflect.Bool:
-		return kindBool, false
-	case zero.CanInt():
-		return kindInt, false
-	case zero.CanUint():
-		return kindUint, false
-	case zero.CanFloat():
-		return kindFloat, false
-	}
-	return 0, false
+	return k, false
 }
 
 // keyOf returns what counts of a column's name.
@@ -177,10 +194,10 @@ func keyOf(name []byte) string {
 
 // fold returns a character as a key has it, -1 if it does not count.
 func fold(c rune) rune {
-	if isSpace(c) || c == '_' || c == '-' {
+	if isSpace(c) {
 		return -1
 	}
-	return unicode.ToLower(unicode.ToUpper(c))
+	return rows.Fold(c)
 }
 
 // hasKey reports whether keyOf(name) is key. It is asked of each cell of a file, so it looks no
@@ -235,6 +252,15 @@ func match(fields []*field, names []string) (columns []*field, found int, missin
 		has[columns[i]] = true
 	}
 	for _, f := range fields {
+		if f.whole != nil && !slices.ContainsFunc(fields, func(g *field) bool { return g.whole == f.whole && has[g] }) {
+			f = f.whole
+			if byKey[f.key] == f { // its other part has done this
+				continue
+			}
+			if byKey[f.key] == nil {
+				byKey[f.key], has[f] = f, take(f, columns, names)
+			}
+		}
 		if has[f] {
 			found++
 		} else if !f.optional {
@@ -242,6 +268,16 @@ func match(fields []*field, names []string) (columns []*field, found int, missin
 		}
 	}
 	return columns, found, missing
+}
+
+// take gives a field the columns of its name, and reports whether there is one.
+func take(f *field, columns []*field, names []string) (found bool) {
+	for i, name := range names {
+		if keyOf([]byte(name)) == f.key {
+			columns[i], found = f, true
+		}
+	}
+	return found
 }
 
 // checkDistinct refuses two columns of one field.

@@ -7,6 +7,8 @@ import (
 	"reflect"
 	"strconv"
 	"unicode/utf8"
+
+	exact "github.com/askback/askback/decimal"
 )
 
 var errNoNumber = errors.New("is no number: want only digits, a sign and separators, with no unit or word")
@@ -157,6 +159,26 @@ func (n *number) store(v reflect.Value, k kind) error {
 		v.SetInt(i)
 	default:
 		return outOfRange(v)
+	}
+	return nil
+}
+
+// parseDecimal is parse and store for an exact number, which keeps its scale.
+func (n *number) parseDecimal(to *exact.Decimal, text []byte, decimal byte) error {
+	if isWord(text, "NaN", "Infinity", "-Infinity") {
+		return to.UnmarshalText(text)
+	}
+	if err := n.parse(text, decimal); err != nil {
+		return err
+	}
+	n.buf = n.buf[:0]
+	if n.negative {
+		n.buf = append(n.buf, '-')
+	}
+	n.buf = append(append(n.buf, n.digits...), 'e')
+	n.buf = strconv.AppendInt(n.buf, int64(n.exponent-n.decimals), 10)
+	if to.UnmarshalText(n.buf) != nil {
+		return errors.New("is out of the range of a decimal: make the field a string")
 	}
 	return nil
 }

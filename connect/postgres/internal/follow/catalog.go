@@ -163,6 +163,7 @@ func (r *reader) describe(ctx context.Context) (tables []*source, err error) {
 		} else if err != nil {
 			return nil, err
 		}
+		t.respell()
 		if !l.need(t.Kind == "r" || t.Kind == "p", "-- There is no table %s: create it, or correct its name.", t.Table) {
 			continue
 		}

@@ -5,7 +5,6 @@ import (
 	"database/sql"
 	"encoding"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -17,18 +16,23 @@ import (
 	"unsafe"
 
 	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/askback/askback/internal/row"
 )
 
 // A decoder sets a zero value from the text of a column, which is nil for NULL. It keeps no part of the text.
 type decoder func(to unsafe.Pointer, text []byte) error
 
-var (
-	errNull  = errors.New("it is NULL")
-	timeType = reflect.TypeFor[time.Time]()
-)
+var errNull = errors.New("it is NULL")
 
 func newDecoder(t reflect.Type, c column) decoder {
-	if reflect.PointerTo(t).Implements(reflect.TypeFor[sql.Scanner]()) {
+	if !c.json() {
+		t = row.StandsFor(t)
+	}
+	if row.KindOf(t) == row.Null && !ofDriver(row.Nullable(t)) {
+		return nullable(t, c)
+	}
+	if row.Has(t, row.SQLReader) {
 		return scanner(t, c)
 	}
 	decode, null := valueDecoder(t, c), errNull
@@ -41,6 +45,24 @@ func newDecoder(t reflect.Type, c column) decoder {
 			return null
 		}
 		return decode(to, text)
+	}
+}
+
+// ofDriver reports whether package sql converts the values of a driver to a type.
+func ofDriver(t reflect.Type) bool {
+	kind := row.KindOf(t)
+	return row.Bool <= kind && kind <= row.Bytes || kind == row.Any || t == row.TimeType
+}
+
+// nullable returns the decoder of an sql.Null type.
+func nullable(t reflect.Type, c column) decoder {
+	decode := newDecoder(row.Nullable(t), c)
+	return func(to unsafe.Pointer, text []byte) error {
+		if text == nil {
+			return nil
+		}
+		held := row.Fill(reflect.NewAt(t, to).Elem())
+		return decode(unsafe.Pointer(held.UnsafeAddr()), text)
 	}
 }
 
@@ -82,7 +104,6 @@ func valueDecoder(t reflect.Type, c column) decoder {
 	kind, zero := t.Kind(), reflect.Zero(t)
 	binary := kind == reflect.Slice && t.Elem().Kind() == reflect.Uint8
 	at := func(to unsafe.Pointer) any { return reflect.NewAt(t, to).Interface() }
-	document := func(to unsafe.Pointer, text []byte) error { return json.Unmarshal(text, at(to)) }
 	switch {
 	case kind == reflect.Pointer:
 		decode := newDecoder(t.Elem(), c)
@@ -91,12 +112,12 @@ func valueDecoder(t reflect.Type, c column) decoder {
 			return decode(*(*unsafe.Pointer)(to), text)
 		}
 	case c.json() && kind != reflect.String && !binary:
-		return document
-	case c.time() && kind == reflect.Struct && t.ConvertibleTo(timeType):
+		return document(t)
+	case c.time() && row.KindOf(t) == row.Time && (row.IsValue(t) || !row.Overrides(t, row.TextReader)):
 		return by(parseTime)
 	case c.is(pgtype.IntervalOID) && kind == reflect.Int64:
 		return by(parseInterval)
-	case reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextUnmarshaler]()) && !(c.integer() && (zero.CanInt() || zero.CanUint())):
+	case row.Has(t, row.TextReader) && !(c.integer() && (zero.CanInt() || zero.CanUint())):
 		return func(to unsafe.Pointer, text []byte) error {
 			b, err := c.bytes(text)
 			return errors.Join(err, at(to).(encoding.TextUnmarshaler).UnmarshalText(b))
@@ -135,7 +156,7 @@ func valueDecoder(t reflect.Type, c column) decoder {
 	case c.Array && (kind == reflect.Slice || kind == reflect.Array) && c.Base != pgtype.BoxOID: // no comma parts boxes
 		return array(t, c)
 	case c.Textual && !c.Array && kind != reflect.Interface: // as the sink writes it
-		return document
+		return document(t)
 	}
 	library := pgtype.NewMap()
 	return func(to unsafe.Pointer, text []byte) error {
@@ -143,10 +164,16 @@ func valueDecoder(t reflect.Type, c column) decoder {
 	}
 }
 
+// document returns the decoder of JSON.
+func document(t reflect.Type) decoder {
+	reader := row.ReadInJSON(t)
+	return func(to unsafe.Pointer, text []byte) error { return reader.Unmarshal(text, reflect.NewAt(t, to).Elem()) }
+}
+
 func integer(bits int, signed, numeric bool) decoder {
 	return func(to unsafe.Pointer, text []byte) (err error) {
-		if numeric && bytes.IndexByte(text, '.') >= 0 {
-			text = bytes.TrimSuffix(bytes.TrimRight(text, "0"), []byte("."))
+		if numeric {
+			text = row.WithoutZeros(text)
 		}
 		var n uint64
 		if signed {
@@ -273,7 +300,7 @@ func parseInterval(text []byte) (time.Duration, error) {
 func typeText(t reflect.Type, depth int) string {
 	text := t.String() + " " + t.Kind().String()
 	switch kind := t.Kind(); {
-	case depth > 6 || t == timeType:
+	case depth > 6 || t == row.TimeType:
 	case kind == reflect.Pointer || kind == reflect.Slice || kind == reflect.Array || kind == reflect.Map:
 		text += " " + typeText(t.Elem(), depth+1)
 	case kind == reflect.Struct:

@@ -2,12 +2,12 @@ package follow
 
 import (
 	"context"
-	"database/sql"
 	"errors"
 	"reflect"
 
 	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/connector/source/reading"
+	"github.com/askback/askback/internal/row"
 )
 
 // warnOfLoss warns once of the fields that the columns of a table cannot fill.
@@ -24,7 +24,7 @@ func (t *source) warnOfLoss(ctx context.Context) {
 func unread(t reflect.Type, field string, c column) error {
 	const maxDimensions = 6             // of an array in PostgreSQL
 	for range 2 * (maxDimensions + 1) { // each level can have a pointer
-		if reflect.PointerTo(t).Implements(reflect.TypeFor[sql.Scanner]()) {
+		if row.Has(t, row.SQLReader) {
 			return nil
 		}
 		list := t.Kind() == reflect.Slice || t.Kind() == reflect.Array
@@ -36,5 +36,5 @@ func unread(t reflect.Type, field string, c column) error {
 	if !c.json() && !c.Textual {
 		return nil
 	}
-	return codec.UnreadInJSON(t, field)
+	return codec.UnreadInJSON(row.ReadInJSON(t).Type, field)
 }

@@ -1,0 +1,5 @@
+package rules
+
+// JSONIsStrict reports whether format.JSON reads only what encoding/json does, as up to release 0.3. It rejected a time
+// with a space for its T, left UserID zero for user_id, and rounded a long integer in an any.
+func (r Rules) JSONIsStrict() bool { return r.upTo(Seventh) }
