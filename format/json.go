@@ -2,6 +2,7 @@ package format
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -168,11 +169,8 @@ func jsonWriteOf(t reflect.Type) (func([]byte, any) ([]byte, bool, error), error
 }
 
 func newJSONWriter(t reflect.Type) (*jsonWriter, error) {
-	err := codec.LostInJSON(t, true)
 	twin := row.WrittenInJSON(t)
-	if err == nil {
-		err = jsonFitsAs(t, twin, jsonWriting)
-	}
+	err := cmp.Or(jsonFitsAs(t, twin, jsonWriting), codec.LostInJSON(t, true))
 	if err != nil {
 		return nil, fmt.Errorf("%v cannot be written as JSON: %w", t, err)
 	}
@@ -204,6 +202,7 @@ type jsonReader struct {
 	rows    *row.JSONReader
 	twin    bool // values are decoded as rows.Type, which is not their own
 	began   bool // lenient is set
+	warned  bool // of a long integer
 	lenient bool // it reads more than encoding/json; see rules.Rules.JSONIsStrict
 }
 
@@ -276,8 +275,7 @@ func (d *jsonReader) decode(ctx context.Context, record []byte, v any) error {
 		text, err = d.again(text, v, err)
 	}
 	if err == nil && d.lenient && d.rows.HasAny && jsonRounds(text, reflect.ValueOf(v).Elem()) {
-		reflect.ValueOf(v).Elem().SetZero()
-		err = row.UnmarshalExactly(text, reflect.ValueOf(v).Elem(), false)
+		err = d.exactly(ctx, text, reflect.ValueOf(v).Elem())
 	}
 	if err == nil {
 		d.doubts.check(ctx, text, reflect.ValueOf(v).Elem(), d.ended && d.ahead == 0)
@@ -296,7 +294,7 @@ func (d *jsonReader) begin(ctx context.Context) {
 	d.lenient = !rules.FromContext(ctx).JSONIsStrict()
 	d.plain.lenient = d.lenient
 	if d.lenient {
-		d.doubts.anys = false
+		d.doubts.anys = false // see exactly
 	} else {
 		d.doubts.aliases = nil
 	}
@@ -320,6 +318,18 @@ func (d *jsonReader) again(text []byte, v any, refusal error) ([]byte, error) {
 	}
 	reflect.ValueOf(v).Elem().SetZero()
 	return mended, d.byLibraries(mended, v)
+}
+
+// exactly decodes a text again whose long integers were rounded. It warns, since the program may expect only float64.
+func (d *jsonReader) exactly(ctx context.Context, text []byte, v reflect.Value) error {
+	if !d.warned {
+		d.warned = true
+		reading.WarnOnce(ctx, "a JSON integer above 2^53 is read into an any", fmt.Errorf(
+			"it is a json.Number in %v, where smaller numbers are float64: if the program expects that type, "+
+				"read it into a field of type int64 or json.Number", v.Type()))
+	}
+	v.SetZero()
+	return row.UnmarshalExactly(text, v, false)
 }
 
 // jsonAs returns a pointer as one to a type with the same memory.

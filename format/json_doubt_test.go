@@ -27,7 +27,8 @@ func TestJSONMisspelledNames(t *testing.T) {
 		`{"id":"a","amounts":1}`:                         "amounts",
 		`{"id":"a","AMONT":1}`:                           "AMONT",
 		`{"id":"a","frist-name":"b"}`:                    "frist-name",
-		`{"id":"a","first_name":"b"}`:                    "first_name",
+		`{"id":"a","first-name":"b"}`:                    "first-name",
+		`{"id":"a","first_name":"b"}`:                    "",
 		`{"id":"a","anount":1}`:                          "anount",
 		`{"id":"a","amount":null,"amounts":1}`:           "",
 		`{"id":"a","io":1,"line1":"b","line":"c"}`:       "",
@@ -83,13 +84,13 @@ func jsonWritten[T any](t *testing.T, v *T) (string, []string) {
 }
 
 func TestJSONWarnsOfLostFields(t *testing.T) {
-	type Day time.Time
+	type Day struct{ at time.Time }
 	type lossy struct {
 		On    Day
 		Inner struct{ All []Day }
 	}
 	at := time.Unix(0, 0).UTC()
-	record, written := jsonWritten(t, &lossy{On: Day(at)})
+	record, written := jsonWritten(t, &lossy{On: Day{at}})
 	if record != `{"On":{},"Inner":{"All":null}}` {
 		t.Errorf("the record is %s", record)
 	}

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/askback/askback/internal/row"
 	"github.com/askback/askback/internal/testkit/nightly"
 )
 
@@ -121,6 +122,7 @@ var jsonSeedValues = []string{
 	`"\b\f\/\u0000"`, `"YQ=="`, `"YQ"`, `"YQ\n=="`, `"\u0059Q=="`, `"::1"`, `"1.2.3.4"`, `"\u0031"`,
 	`"2026-03-04T05:06:07Z"`, `"2026-03-04T05:06:07.123456789012+01:00"`, `"2026-03-04T5:06:07,1Z"`, `"2026-02-30T05:06:07Z"`,
 	`"2026-03-04T05:06:07+24:00"`, `"2026-03-04t05:06:07z"`, `"\u0032026-03-04T05:06:07Z"`, `"2026-03-04T05:06:07+00:00"`,
+	`"2026-03-04 05:06:07Z"`, `"2026-03-04 05:06:07.5+01"`, `"2026-03-04 05:06:07"`,
 	`[]`, `[1]`, `[1,2,3]`, `[1,]`, `[null,null]`, `[ "a" , [ "b" ] ]`, `[["a"],null,[]]`, `[{"a":"x"},{"b":1}]`, `[1,2,tru]`,
 	`{}`, `{"a":1,}`, `{"x":{"a":"y"},"x":{"b":2}}`, `{"1":1,"-2":null,"10":2}`, `{"+1":1}`, `{"01":[1,2]}`, `{"300":1}`, `{"\u0031":1}`,
 	`{ "b" : { "e" : "" } }`, "{\"\xff\":{},\"\xfe\":{},\"\\n\":{},\"A\":{},\"\\\"\":{}}",
@@ -253,13 +255,18 @@ func jsonCompare[T any](t testing.TB, fast bool) func(*testing.T, []byte) {
 	return func(t *testing.T, record []byte) {
 		text := bytes.TrimPrefix(record, []byte(jsonMark))
 		valid := json.Valid(text) && strings.TrimSpace(string(text)) != "null"
+		mended := lax.core.rows.Mend(text) // the plain reader must agree with this too
 		for _, d := range []*jsonDecoder[T]{lax, strict} {
 			var got, want T
-			standard := json.NewDecoder(bytes.NewReader(text))
+			standard := json.NewDecoder(bytes.NewReader(mended))
 			if d == strict {
 				standard.DisallowUnknownFields()
 			}
 			good := valid && standard.Decode(&want) == nil
+			if good && lax.core.rows.HasAny && jsonRounds(text, reflect.ValueOf(&want).Elem()) {
+				want = *new(T)
+				good = row.UnmarshalExactly(mended, reflect.ValueOf(&want).Elem(), false) == nil
+			}
 			scratch := bytes.Clone(record)
 			d.core.plain.debt = 0 // so that it tries each
 			err := d.Decode(ctx, scratch, &got)

@@ -160,7 +160,7 @@ func TestJSONWarnings(t *testing.T) {
 	}{
 		{jsonWarnings[loose](t, good, good, `{"Records":[{"a":1}]}`, `{"x":1}`), `it has ["Records"], and the type has ["A" "D" "UserID" "Text" "More"]`},
 		{jsonWarnings[*loose](t, good, good, ` {"schema":{},"payload":{"a":1}}`), "format.JSONUnwrap"},
-		{jsonWarnings[loose](t, `{"a":1,"user_id":2}`), "`json:\"user_id\"`"},
+		{jsonWarnings[loose](t, `{"a":1,"user-id":2}`), "`json:\"user-id\"`"},
 		{jsonWarnings[loose](t, `{"more":[{"n":-9007199254740993}]}`), "2^53"},
 		{jsonWarnings[any](t, `9007199254740993`), "2^53"},
 		{jsonWarnings[loose](t, "{\"text\":\"Caf\xe9\"}"), "U+FFFD"},

@@ -99,7 +99,7 @@ func jsonFits(t reflect.Type, w jsonWay) error {
 		if m := w.method(t); m != "" {
 			if codec.Hides(t, m, "json") {
 				return fmt.Errorf("%s has the method %s of an embedded field, which leaves out its other fields: "+
-					"name that field instead of embedding it", what, m)
+					"name that field instead of embedding it (%s), or give the type a %[2]s of its own", what, m, jsonLender(t, m))
 			}
 			continue
 		}
@@ -130,6 +130,17 @@ func jsonFits(t reflect.Type, w jsonWay) error {
 		}
 	}
 	return nil
+}
+
+// jsonLender returns the name of the embedded field from which a struct has a method.
+func jsonLender(t reflect.Type, method string) string {
+	for f := range t.Fields() {
+		_, has := reflect.PointerTo(jsonPointee(f.Type)).MethodByName(method)
+		if f.Anonymous && has {
+			return f.Name
+		}
+	}
+	return "an interface"
 }
 
 func jsonPlainKey(t reflect.Type) bool {

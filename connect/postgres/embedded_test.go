@@ -63,7 +63,7 @@ func TestEmbeddedFormLosesNoField(t *testing.T) {
 // A warning comes exactly if the column's value lacks the time.
 func TestWarnsOfLostFields(t *testing.T) {
 	type Day time.Time
-	type V Day
+	type V struct{ at time.Time }
 	type pointing struct{ *time.Time } // its zero value cannot be marshalled
 	type embedding struct {
 		V
@@ -76,10 +76,11 @@ func TestWarnsOfLostFields(t *testing.T) {
 		column columnType
 		want   int
 	}{
-		{&cell[[]Day]{[]Day{Day(at)}}, document, 1},
-		{&cell[cell[Day]]{cell[Day]{Day(at)}}, columnType{textual: true}, 1},
+		{&cell[[]V]{[]V{{at}}}, document, 1},
+		{&cell[[]Day]{[]Day{Day(at)}}, document, 0},
+		{&cell[cell[Day]]{cell[Day]{Day(at)}}, columnType{textual: true}, 0},
 		{&cell[any]{map[string]any{"on": Day(at)}}, document, 1},
-		{&embedding{V: V(at)}, document, 1},
+		{&embedding{V: V{at}}, document, 1},
 		{&cell[cell[pointing]]{cell[pointing]{pointing{&at}}}, document, 0},
 		{&cell[any]{Day(at)}, document, 0},
 		{&cell[[]time.Time]{[]time.Time{at}}, document, 0},

@@ -27,7 +27,7 @@ func wantWritten[T any](t *testing.T, v *T, record, warning string) {
 
 func TestWarnsOfLostFields(t *testing.T) {
 	type (
-		Day     time.Time
+		Day     struct{ at time.Time }
 		Nothing struct{}
 		Dated   struct{ On Day }
 		Listed  struct{ All []Day }
@@ -43,8 +43,8 @@ func TestWarnsOfLostFields(t *testing.T) {
 		}
 	)
 	at := time.UnixMilli(5)
-	wantWritten(t, &Dated{Day(at)}, "", "field On ")
-	wantWritten(t, &Listed{[]Day{Day(at)}}, long(1)+long(0), "field All ")
-	wantWritten(t, &Stamped{at, 1}, long(1), "field Time ")
+	wantWritten(t, &Dated{Day{at}}, "", "field On ")
+	wantWritten(t, &Listed{[]Day{Day{at}}}, long(1)+long(0), "field All ")
+	wantWritten(t, &Stamped{at, 1}, long(5)+long(1), "")
 	wantWritten(t, &Healthy{On: at}, long(5), "")
 }

@@ -49,9 +49,11 @@ func AppendRFC3339(dst, text []byte) []byte {
 		return dst
 	}
 	dst[start+dateSize] = 'T'
-	sign := text[len(text)-len("+01")]
-	if sign == '+' || sign == '-' {
-		dst = append(dst, ":00"...)
+	switch offset := text[len(text)-len("+01"):]; {
+	case string(offset) == "+00": // package time would return +00:00 in the machine's zone, if that is UTC
+		return append(dst[:len(dst)-len(offset)], 'Z')
+	case offset[0] == '+' || offset[0] == '-':
+		return append(dst, ":00"...)
 	}
 	return dst
 }

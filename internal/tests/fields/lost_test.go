@@ -91,9 +91,15 @@ func throughFile(t *testing.T, encoder, decoder any, record []byte) []byte {
 	if packer, ok := e.(format.Packer); ok {
 		var file bytes.Buffer
 		must.Do(t, packer.Pack(&file, bytes.NewReader(text)))
-		rows := must.Get(decoder.(format.Unpacker).Unpack(bytes.NewReader(file.Bytes()), int64(file.Len())))
+		text = file.Bytes()
+	}
+	switch u := decoder.(type) {
+	case format.Unpacker:
+		rows := must.Get(u.Unpack(bytes.NewReader(text), int64(len(text))))
 		defer rows.Close()
 		text = must.Get(io.ReadAll(rows))
+	case interface{ Unpack(io.Reader) io.Reader }:
+		text = must.Get(io.ReadAll(u.Unpack(bytes.NewReader(text))))
 	}
 	d := decoder.(format.FileDecoder)
 	_, record, err := d.Split(text[must.Get(d.Header(text, true)):], true)
@@ -156,9 +162,8 @@ func TestNoFieldIsLostInSilence(t *testing.T) {
 			cache Secret
 		}
 	)
-	inAllFormats(t, "CSV Parquet", func(n int64) *pair[Day] { return &pair[Day]{Day(second(n)), 7} })
-	inAllFormats(t, "CSV", func(n int64) *withDay { return &withDay{Day(second(n)), 7} })
-	inAllFormats(t, "CSV", func(n int64) *withLowerDay { return &withLowerDay{day(second(n)), 7} })
+	inAllFormats(t, "CSV Parquet", func(n int64) *pair[Secret] { return &pair[Secret]{Secret{n}, 7} })
+	inAllFormats(t, "", func(n int64) *withLowerDay { return &withLowerDay{day(second(n)), 7} })
 	inAllFormats(t, "", func(n int64) *pair[withSecret] { return &pair[withSecret]{withSecret{Secret{n}, 7}, 7} })
 	inAllFormats(t, "", func(n int64) *withSerial { return &withSerial{serial(n), 7} })
 	inAllFormats(t, "JSON", func(n int64) *withStamp { return &withStamp{stamp{second(n)}, 7} })
