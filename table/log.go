@@ -112,7 +112,7 @@ func newLog(in untyped, name, owner string, values *operator.Type, has bool) *lo
 	s := step{Name: name, Inputs: []operator.DeclaredInput{{From: in, Type: values}}, Output: l.feed.Records, Feed: &l.feed}
 	s.Make = func(x operator.Host) *operator.Part {
 		f, r := relation.NewFeed(x), l.reading
-		r.Signs = l.feed.Complete && l.feed.LogsAhead
+		r.Signs, r.Tied = l.feed.Complete && l.feed.LogsAhead, l.feed.Tied
 		for _, t := range l.tables {
 			r.Edits = append(r.Edits, t.edit(f.Editor(t.id, t.keys, t.row)))
 		}
@@ -163,7 +163,7 @@ type Editor[K, T any] struct {
 // Put sets the row of a key.
 func (e *Editor[K, T]) Put(key K, row T) { e.Patch(key, row, nil) }
 
-// Patch is Put, but the fields that keep names stay as they are. If it names any, the key must have a row.
+// Patch is Put, but the fields that keep names stay as they are. If the key has no row, they are bad; see Fail.
 func (e *Editor[K, T]) Patch(key K, row T, keep []string) {
 	e.key, e.row = key, row
 	e.to.Put(operator.RefTo(&e.key), operator.RefTo(&e.row), keep)
@@ -173,6 +173,17 @@ func (e *Editor[K, T]) Patch(key K, row T, keep []string) {
 func (e *Editor[K, T]) Delete(key K) {
 	e.key = key
 	e.to.Delete(operator.RefTo(&e.key))
+}
+
+// Fail marks the row of a key as bad, as when a column does not fit its field. Call it after Put or
+// Patch, for each such field. With the field "" it stands for the whole row, and needs no Put.
+//
+// While a table has a bad row, the results that follow from it stay at their last good round, and
+// the job shows why as a problem. The row is good again after a Put, a Patch that does not keep the
+// field, a Delete or a Clear.
+func (e *Editor[K, T]) Fail(key K, field string, why error) {
+	e.key = key
+	e.to.Fail(operator.RefTo(&e.key), field, why)
 }
 
 // Clear deletes all rows.

@@ -29,6 +29,7 @@ const (
 	opDelete
 	opClear
 	opCommit
+	opFault // Keep is a field, or nothing for the whole row, and Row the text
 )
 
 // A Feed makes the records of one input, in one task.
@@ -51,6 +52,7 @@ type Reading struct {
 	// Signs has each commit name its deploy. One that an earlier program has left in flight says
 	// nothing about the tables that this one has yet to copy.
 	Signs bool
+	Tied  bool // see tied.go
 }
 
 // NewFeed returns the feed of a task. Its key is never nil, which a tuple would tell from an empty one.
@@ -74,6 +76,9 @@ func (f *Feed) Part(r Reading) *operator.Part {
 				f.key = binary.AppendUvarint(f.key, f.x.Deploy())
 			}
 			f.send(Record{Op: opCommit, Key: f.key})
+			if r.Tied && f.x.Rules().EnrichWaits() {
+				f.x.Advance(f.at)
+			}
 		}
 	}}}}
 }
@@ -121,6 +126,15 @@ func (e *Editor) Put(key, row operator.Ref, keep []string) {
 func (e *Editor) Delete(key operator.Ref) {
 	e.key = e.keys.Encode(e.key[:0], key)
 	e.send(Record{Op: opDelete, Table: e.table, Key: e.key})
+}
+
+// Fail marks a field of the row of a key as bad.
+func (e *Editor) Fail(key operator.Ref, field string, why error) {
+	if e.err == nil && !e.x.Rules().KeepsBadRows() {
+		e.err = why
+	}
+	e.key = e.keys.Encode(e.key[:0], key)
+	e.send(Record{Op: opFault, Table: e.table, Key: e.key, Keep: []byte(field), Row: []byte(newFault(why, "").Text)})
 }
 
 // Clear deletes all rows.
