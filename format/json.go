@@ -154,7 +154,8 @@ func (f jsonOptions) newReader(t reflect.Type) (*jsonReader, error) {
 		fast:     jsonAgreed(rows.Type, jsonReading),
 	}
 	if d.fast && len(f.wrappers) == 0 {
-		d.plain = plainReader{plainRoot: plainRoot{shape: jsonReading.plain(rows.Type, nil)}, strict: f.strict, maxDepth: f.maxDepth}
+		root := plainRoot{shape: jsonReading.plain(rows.Type, nil)}
+		d.plain = plainReader{plainRoot: root, strict: f.strict, maxDepth: f.maxDepth}
 		d.plain.strings.Blocks = true // a source only encodes its values
 	}
 	return d, nil

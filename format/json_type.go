@@ -99,7 +99,8 @@ func jsonFits(t reflect.Type, w jsonWay) error {
 		if m := w.method(t); m != "" {
 			if codec.Hides(t, m, "json") {
 				return fmt.Errorf("%s has the method %s of an embedded field, which leaves out its other fields: "+
-					"name that field instead of embedding it (%s), or give the type a %[2]s of its own", what, m, jsonLender(t, m))
+					"name that field instead of embedding it (%s), or give the type a %[2]s of its own",
+					what, m, jsonLender(t, m))
 			}
 			continue
 		}

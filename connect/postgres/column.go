@@ -47,7 +47,7 @@ FROM walk JOIN pg_type t ON t.oid = type WHERE NOT (typtype = 'd' OR typcategory
 
 // describe makes sure that the table can be written, and returns the types of the Config's columns.
 func (d *database) describe(ctx context.Context, c *Config) ([]columnType, error) {
-	if err := d.probe(ctx, c, c.probe); err != nil {
+	if err := d.probe(ctx, c); err != nil {
 		return nil, err
 	}
 	if c.Delete.holds != nil {

@@ -69,6 +69,9 @@ func (m *mirror) describe(ctx context.Context) error {
 
 func (m *mirror) readTarget(ctx context.Context) (err error) {
 	d := &m.db
+	if err := d.respell(ctx, m.of); err != nil {
+		return err
+	}
 	m.columns, err = m.declarations(ctx, d.conn) // first, so that a change from here on is noticed
 	if err != nil {
 		return err

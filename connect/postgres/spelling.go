@@ -7,8 +7,8 @@ import (
 	rowtype "github.com/askback/askback/internal/row"
 )
 
-// A field without a tag takes the column that is spelled like it; see Column of package row. Its column has the default name until
-// Config.Key, Config.Columns or the table shows another spelling.
+// A field without a tag takes the column that is spelled like it; see Column of package row. Its column has the default
+// name until Config.Key, Config.Columns or the table shows another spelling.
 
 // untagged reports whether a column has a name that follows from that of its field.
 func untagged(column, field string) bool {
@@ -38,17 +38,17 @@ func respelled(columns []typedColumn, c *Config) []typedColumn {
 	return columns
 }
 
-// probe runs a statement that names the columns of a Config. If the table lacks one, it tries the table's spelling.
-func (d *database) probe(ctx context.Context, c *Config, statement func() string) error {
+// probe tries the statement of a sink. If the table lacks a column, it tries again in the table's spelling.
+func (d *database) probe(ctx context.Context, c *Config) error {
 	const undefinedColumn = "42703"
-	err := d.exec(ctx, statement())
+	err := d.exec(ctx, c.probe())
 	if sqlState(err) != undefinedColumn {
 		return err
 	}
 	if err := d.respell(ctx, c); err != nil {
 		return err
 	}
-	return d.exec(ctx, statement())
+	return d.exec(ctx, c.probe())
 }
 
 // respell gives the columns of a Config that its table lacks the names that they have there.

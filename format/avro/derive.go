@@ -163,7 +163,7 @@ func (d *deriver) schema(t reflect.Type, logical string, depth int) (any, error)
 	case logical != "":
 		return d.logical(t, logical)
 	case kind == row.Rat:
-		return nil, errors.New("a decimal needs its precision and scale: give it the tag option decimal(PRECISION,SCALE)")
+		return nil, errors.New("a decimal needs a precision and a scale: add the tag option decimal(PRECISION,SCALE)")
 	case textual, (kind == row.Text || kind == row.Bytes) && row.Has(t, row.TextWriter, row.TextReader):
 		return "string", nil
 	}

@@ -192,14 +192,17 @@ func decimalReader(n *node, f *field) reader {
 			x, _ := strconv.ParseFloat(string(text), f.t.Bits())
 			v.SetFloat(x)
 			if back = strconv.AppendFloat(back[:0], x, 'f', -1, f.t.Bits()); !bytes.Equal(back, row.WithoutZeros(text)) {
-				return n.errorf("%s would be rounded in the field %s of type %v: make that a decimal.Decimal", text, f.path, f.t)
+				const rounded = "%s would be rounded in the field %s of type %v: make that a decimal.Decimal"
+				return n.errorf(rounded, text, f.path, f.t)
 			}
 			return nil
 		}
 	case f.class == isInt || f.class == isUint:
 		set = func(v reflect.Value, text []byte) error {
-			if u, err := parseDecimal(text, maxDigits, f.scale); err != nil || u.hi != 0 || !row.SetInteger(v, u.lo, u.negative) {
-				return n.errorf("%s does not fit the field %s, which is %v with a scale of %d: give that the tag decimal(%d,%d), or make it a decimal.Decimal",
+			u, err := parseDecimal(text, maxDigits, f.scale)
+			if err != nil || u.hi != 0 || !row.SetInteger(v, u.lo, u.negative) {
+				return n.errorf("%s does not fit the field %s, which is %v with a scale of %d: "+
+					"give that the tag decimal(%d,%d), or make it a decimal.Decimal",
 					text, f.path, f.t, f.scale, n.precision, n.scale)
 			}
 			return nil

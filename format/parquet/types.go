@@ -135,7 +135,8 @@ func (f *field) classify(writing bool, above []reflect.Type) error {
 		f.class = isStruct // a column has only one NULL
 	}
 	switch {
-	case f.class == isUnfit, f.class == isAny && writing, f.t.Kind() == reflect.Pointer && f.t.Elem().Kind() == reflect.Pointer:
+	case f.class == isUnfit, f.class == isAny && writing,
+		f.t.Kind() == reflect.Pointer && f.t.Elem().Kind() == reflect.Pointer:
 		return f.errorf("Parquet has no type for %v: choose another, or give the field the tag `parquet:\"-\"`", f.t)
 	case f.class == isPointer:
 		f.parts = []*field{{tag: f.tag, path: f.path, t: row.Nullable(f.t), isHeld: true}}

@@ -28,7 +28,8 @@ type column struct {
 
 func columnsOf(t reflect.Type) (all []column, err error) {
 	if t.Kind() != reflect.Struct {
-		return nil, fmt.Errorf("debezium: the rows are of type %v: give a struct with a field for each column that you need", t)
+		const text = "debezium: the rows are of type %v: give a struct with a field for each column that you need"
+		return nil, fmt.Errorf(text, t)
 	}
 	for _, f := range row.Fields(t, "db", inlined) {
 		visible, _ := t.FieldByName(f.Name) // a table keeps the fields that have not changed by their names in Go

@@ -33,8 +33,11 @@ func scans(t reflect.Type) bool { return row.Has(t, row.SQLReader) }
 func hasForm(t reflect.Type) bool { return row.Has(t, row.SQLReader, row.TextReader) }
 
 func holdsNull(t reflect.Type) bool {
-	k := t.Kind()
-	return k == reflect.Pointer || k == reflect.Interface || k == reflect.Slice || k == reflect.Map || scans(t) && reflect.New(t).Interface().(sql.Scanner).Scan(nil) == nil
+	switch t.Kind() {
+	case reflect.Pointer, reflect.Interface, reflect.Slice, reflect.Map:
+		return true
+	}
+	return scans(t) && reflect.New(t).Interface().(sql.Scanner).Scan(nil) == nil
 }
 
 // A decimal is the text of an exact number.

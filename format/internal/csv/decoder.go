@@ -241,7 +241,8 @@ func (d *Decoder) checkWidth() error {
 			continue
 		}
 		joined := slices.Concat(a.text, []byte(","), b.text)
-		if d.number.parse(joined, '.') == nil || f.kind >= kindDecimal && d.Decimal != '.' && d.number.parse(joined, ',') == nil {
+		mayHaveComma := f.kind >= kindDecimal && d.Decimal != '.'
+		if d.number.parse(joined, '.') == nil || mayHaveComma && d.number.parse(joined, ',') == nil {
 			return fmt.Errorf("%s, so %s may be one number or two cells: put the number in quotes, or end the header with a comma too",
 				counts(), show(joined))
 		}

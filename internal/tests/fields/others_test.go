@@ -4,6 +4,7 @@ import (
 	"database/sql"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -130,7 +131,7 @@ func TestJSONOfOtherPrograms(t *testing.T) {
 			`{"seen_at":["2031-03-01 05:06:07.5Z"],"user_id":"7"`:               "field UserID, byte 49",
 		} {
 			got, warnings, err := read(t, format.JSON[visit](), record+note+"}")
-			same := err == nil && got.UserID == want.UserID && len(got.SeenAt) == 1 && got.SeenAt[0].Equal(want.SeenAt[0])
+			same := err == nil && got.UserID == want.UserID && slices.EqualFunc(got.SeenAt, want.SeenAt, time.Time.Equal)
 			if refusal == "" && !same || !strings.Contains(fmt.Sprint(err), refusal) || warnings != nil {
 				t.Errorf("%s is read as %v, %v, with the warnings %q", record+note, got, err, warnings)
 			}

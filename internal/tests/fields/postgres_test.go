@@ -173,7 +173,8 @@ func TestCopyOfTable(t *testing.T) {
 	s.exec(`CREATE TABLE src (user_ids text PRIMARY KEY, tag_ids int[], payment jsonb, extra jsonb);
 		CREATE TABLE plural (LIKE src INCLUDING ALL);
 		CREATE TABLE released (user_i_ds text PRIMARY KEY, tag_i_ds int[], payment jsonb, extra jsonb);
-		INSERT INTO src VALUES ('a', '{2}', '{"id": 1790123456789012345, "rate": [0.12345678901234567890, 0.5]}', '1e30')`)
+		INSERT INTO src
+		VALUES ('a', '{2}', '{"id": 1790123456789012345, "rate": [0.12345678901234567890, 0.5]}', '1e30')`)
 	top := stream.New("copy")
 	rows := postgres.Table[tagging](s.follow(top), "src")
 	for target, key := range map[string]string{"plural": "user_ids", "released": "user_i_ds"} {
