@@ -164,13 +164,12 @@ func awaitAnswer(t *testing.T, address string, status int, text string) {
 }
 
 func TestWarningNamesTheFusedSink(t *testing.T) {
-	type day time.Time
-	type lossy struct{ Day day }
+	type lossy struct{ Day struct{ at time.Time } }
 	dir := t.TempDir()
 	p := Program{Build: func([]string) (topology.Topology, error) {
 		top := stream.New("shop")
 		in := stream.From(top, "in", stream.Generate(3, func(i int64) int64 { return i }))
-		rows := stream.Map(in.Rebalance(), "rows", func(i int64) lossy { return lossy{day(time.Unix(i, 0))} })
+		rows := stream.Map(in.Rebalance(), "rows", func(int64) lossy { return lossy{} })
 		stream.To(rows, "out", files.Write(format.JSON[lossy](), filepath.Join(dir, "rows")))
 		return top, nil
 	}}

@@ -236,9 +236,10 @@ func TestShiftedFieldsAreReportedOnce(t *testing.T) {
 }
 
 func TestJSONWarnsOfLostFields(t *testing.T) {
-	type Day time.Time
 	type row struct {
-		Lost Day
+		Lost struct {
+			at time.Time `askback:"-"`
+		}
 		Kept time.Time
 	}
 	for name, sink := range map[string]stream.Sink[row]{

@@ -232,8 +232,7 @@ func TestMirrorRefusesSinks(t *testing.T) {
 
 // A mirror encodes its keys outside of the sink's task.
 func TestMirrorWarnsOfLostKeyFields(t *testing.T) {
-	type Day time.Time
-	type key struct{ On Day }
+	type key struct{ On struct{ at time.Time } }
 	var logged strings.Builder
 	defer log.SetOutput(log.Writer())
 	log.SetOutput(&logged)

@@ -114,6 +114,11 @@ func (c columnType) parameter(v any) (any, error) {
 	return c.value(reflect.ValueOf(v))
 }
 
+// zoneless reports whether the column keeps a date or a time of day as it is written, and ignores its offset.
+func (c columnType) zoneless() bool {
+	return c.oid == pgtype.DateOID || c.oid == pgtype.TimeOID || c.oid == pgtype.TimestampOID
+}
+
 // value returns the parameter for a value. It shares no memory with the value.
 func (c columnType) value(v reflect.Value) (any, error) {
 	switch v.Kind() {
@@ -148,7 +153,7 @@ func (c columnType) value(v reflect.Value) (any, error) {
 		if isNil(v) || (v.CanInt() || v.CanUint()) && c.integer() {
 			break
 		}
-		if c.location != nil && !c.textual && !c.json() && rowtype.StandsFor(v.Type()) == rowtype.TimeType {
+		if c.location != nil && c.zoneless() && rowtype.StandsFor(v.Type()) == rowtype.TimeType {
 			return c.value(rowtype.As(v, rowtype.TimeType))
 		}
 		b, err := x.MarshalText()

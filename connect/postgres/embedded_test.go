@@ -60,6 +60,20 @@ func TestEmbeddedFormLosesNoField(t *testing.T) {
 	}
 }
 
+// Config.Location decides the day of a struct that only embeds a time. Where it is text, it keeps its own.
+func TestEmbeddedTimeInLocation(t *testing.T) {
+	v := struct{ time.Time }{time.Date(2031, 3, 1, 23, 0, 0, 0, time.FixedZone("", -7200))}
+	for oid, want := range map[uint32]string{
+		pgtype.DateOID:  "2031-03-02",
+		pgtype.ByteaOID: fmt.Sprintf(`\x%x`, "2031-03-01T23:00:00-02:00"),
+	} {
+		got := must.Get(columnType{oid: oid, location: time.UTC, library: pgtype.NewMap()}.parameter(v))
+		if got != want {
+			t.Errorf("type %d gets %v, want %s", oid, got, want)
+		}
+	}
+}
+
 // A warning comes exactly if the column's value lacks the time.
 func TestWarnsOfLostFields(t *testing.T) {
 	type Day time.Time

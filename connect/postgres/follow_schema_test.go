@@ -271,20 +271,27 @@ func TestFollowGoesOnAfterARowIsCorrected(t *testing.T) {
 	w.start(declare).shows(v, query)
 }
 
+// Hidden passes through tuples, and no column reaches its data.
+type Hidden struct{ text string }
+
+func (h Hidden) MarshalBinary() ([]byte, error)  { return []byte(h.text), nil }
+func (h *Hidden) UnmarshalBinary(b []byte) error { h.text = string(b); return nil }
+
 func TestFollowAndMirrorWarnOfLostFields(t *testing.T) {
 	suite.System(t)
 	type Day time.Time
 	type row struct {
 		ID, N int64
-		Day
-		InJSON, InArray []Day
+		Hidden
+		InJSON  []Hidden
+		InArray []Day
 	}
 	w := newWorld(t, pairs+publish+`;ALTER TABLE t ADD in_json jsonb DEFAULT '[{}]', ADD in_array date[];
 		CREATE TABLE m (LIKE t INCLUDING ALL)`)
 	j := w.start(func(db *postgres.Database) { mirrorTo(w, postgres.Table[row](db, "t")) })
 	j.answers("SELECT sum(n) FROM m", w.ask("SELECT sum(n) FROM t"))
 	j.stop()
-	for field, want := range map[string]int{"Day": 2, "InJSON": 2, "InArray": 0} {
+	for field, want := range map[string]int{"Hidden": 2, "InJSON": 2, "InArray": 0} {
 		if strings.Count(w.said.String(), "field "+field+" ") != want {
 			t.Errorf("want %d warnings of field %s:\n%s", want, field, &w.said)
 		}

@@ -95,8 +95,8 @@ func TestPlain(t *testing.T) {
 }
 
 func TestTypeMustFitSchema(t *testing.T) {
-	_, err := avro.Plain[[]struct{ ID int64 }](`{"type":"array","items":["null",` + schema + `]}`).NewDecoder()
-	wantFault(t, err, `the record Order has no field "ID"`)
+	_, err := avro.Plain[[]struct{ No int64 }](`{"type":"array","items":["null",` + schema + `]}`).NewDecoder()
+	wantFault(t, err, `the record Order has no field "No"`)
 	_, err = avro.Plain[Order](`{`).NewDecoder()
 	wantFault(t, err, "schema is invalid")
 	_, err = avro.Plain[int]("").NewDecoder()

@@ -366,8 +366,17 @@ func TestFieldsOfDerivedSchema(t *testing.T) {
 	record := one + long(1) + long(5)
 	{
 		type Sale struct{ NetCents *int64 }
+		got, err := decode(t, avro.Registered[Sale](r, ""), record)
+		if err != nil || got.NetCents == nil || *got.NetCents != 5 {
+			t.Errorf("net_cents is read as %v, %v", got.NetCents, err)
+		}
+	}
+	{
+		type Sale struct {
+			Net *int64 `avro:"netCents"`
+		}
 		_, err := decode(t, avro.Registered[Sale](r, ""), record)
-		wantFailure(t, err, "field NetCents: the writer calls it net_cents")
+		wantFailure(t, err, "field netCents: the writer calls it net_cents")
 	}
 	{
 		type Sale struct {

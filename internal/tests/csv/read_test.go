@@ -366,7 +366,7 @@ func TestFields(t *testing.T) {
 }
 
 type (
-	ownTime  time.Time
+	ownTime  struct{ _ time.Time }
 	onlyText int
 )
 
