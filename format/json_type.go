@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/internal/row"
 )
 
 // A jsonWay is reading or writing: the interfaces by which a type does that itself.
@@ -78,6 +79,16 @@ func jsonObject(t reflect.Type) bool {
 	return (t.Kind() == reflect.Struct || t.Kind() == reflect.Map) && jsonReading.method(t) == ""
 }
 
+// jsonFitsAs is jsonFits for a type that is converted as its twin. The error is that of the type, which has the names
+// that the user knows.
+func jsonFitsAs(t, twin reflect.Type, w jsonWay) error {
+	err := jsonFits(t, w)
+	if err != nil && twin != t && jsonFits(twin, w) == nil { // such as a []Day, which has no exported field
+		return nil
+	}
+	return err
+}
+
 // jsonFits returns why encoding/json would fail at each value of a type, or lose a part in silence.
 func jsonFits(t reflect.Type, w jsonWay) error {
 	for _, p := range w.parts(nil, t, "") {
@@ -88,7 +99,8 @@ func jsonFits(t reflect.Type, w jsonWay) error {
 		if m := w.method(t); m != "" {
 			if codec.Hides(t, m, "json") {
 				return fmt.Errorf("%s has the method %s of an embedded field, which leaves out its other fields: "+
-					"name that field instead of embedding it", what, m)
+					"name that field instead of embedding it (%s), or give the type a %[2]s of its own",
+					what, m, jsonLender(t, m))
 			}
 			continue
 		}
@@ -119,6 +131,17 @@ func jsonFits(t reflect.Type, w jsonWay) error {
 		}
 	}
 	return nil
+}
+
+// jsonLender returns the name of the embedded field from which a struct has a method.
+func jsonLender(t reflect.Type, method string) string {
+	for f := range t.Fields() {
+		_, has := reflect.PointerTo(jsonPointee(f.Type)).MethodByName(method)
+		if f.Anonymous && has {
+			return f.Name
+		}
+	}
+	return "an interface"
 }
 
 func jsonPlainKey(t reflect.Type) bool {
@@ -210,6 +233,4 @@ func jsonNames(t reflect.Type, names []string) (_ []string, ok bool) {
 	return names, true
 }
 
-var jsonJoiners = strings.NewReplacer("_", "", "-", "")
-
-func jsonFold(name string) string { return jsonJoiners.Replace(strings.ToLower(name)) }
+func jsonFold(name string) string { return strings.Map(row.Fold, name) }

@@ -60,10 +60,24 @@ func TestEmbeddedFormLosesNoField(t *testing.T) {
 	}
 }
 
+// Config.Location decides the day of a struct that only embeds a time. Where it is text, it keeps its own.
+func TestEmbeddedTimeInLocation(t *testing.T) {
+	v := struct{ time.Time }{time.Date(2031, 3, 1, 23, 0, 0, 0, time.FixedZone("", -7200))}
+	for oid, want := range map[uint32]string{
+		pgtype.DateOID:  "2031-03-02",
+		pgtype.ByteaOID: fmt.Sprintf(`\x%x`, "2031-03-01T23:00:00-02:00"),
+	} {
+		got := must.Get(columnType{oid: oid, location: time.UTC, library: pgtype.NewMap()}.parameter(v))
+		if got != want {
+			t.Errorf("type %d gets %v, want %s", oid, got, want)
+		}
+	}
+}
+
 // A warning comes exactly if the column's value lacks the time.
 func TestWarnsOfLostFields(t *testing.T) {
 	type Day time.Time
-	type V Day
+	type V struct{ at time.Time }
 	type pointing struct{ *time.Time } // its zero value cannot be marshalled
 	type embedding struct {
 		V
@@ -76,10 +90,11 @@ func TestWarnsOfLostFields(t *testing.T) {
 		column columnType
 		want   int
 	}{
-		{&cell[[]Day]{[]Day{Day(at)}}, document, 1},
-		{&cell[cell[Day]]{cell[Day]{Day(at)}}, columnType{textual: true}, 1},
+		{&cell[[]V]{[]V{{at}}}, document, 1},
+		{&cell[[]Day]{[]Day{Day(at)}}, document, 0},
+		{&cell[cell[Day]]{cell[Day]{Day(at)}}, columnType{textual: true}, 0},
 		{&cell[any]{map[string]any{"on": Day(at)}}, document, 1},
-		{&embedding{V: V(at)}, document, 1},
+		{&embedding{V: V{at}}, document, 1},
 		{&cell[cell[pointing]]{cell[pointing]{pointing{&at}}}, document, 0},
 		{&cell[any]{Day(at)}, document, 0},
 		{&cell[[]time.Time]{[]time.Time{at}}, document, 0},

@@ -87,6 +87,9 @@ func (t *target) describe(ctx context.Context, of *mirror) error {
 
 func (t *target) readTarget(ctx context.Context, of *mirror) (err error) {
 	d := t.db
+	if err := d.respell(ctx, t.of); err != nil {
+		return err
+	}
 	t.columns, err = t.declarations(ctx, d.conn) // first, so that a change from here on is noticed
 	if err != nil {
 		return err
