@@ -124,6 +124,7 @@ type run struct {
 	log       *natslog.Log      // nil: the strategy keeps none
 	linger    *linger.Linger
 	demand    *demand.Demand
+	common    sync.Map       // contract.Task.Shared
 	lent      *localrun.Run  // to the sources
 	source    inspect.Source // of the tasks' state
 
@@ -385,7 +386,7 @@ func (r *run) options(t *topology.Task) executor.Options {
 			OnLatency: r.opt.OnLatency,
 			Strategy:  r.strategy.New,
 			Orders:    r.orders.Load, Start: r.start, ReadOnly: r.opt.NoOutput,
-			Deploy: func() uint64 { return r.deploy }, Demand: r.demand,
+			Deploy: func() uint64 { return r.deploy }, Demand: r.demand, Shared: &r.common,
 		},
 		Transport:  r.transport,
 		Linger:     r.linger,

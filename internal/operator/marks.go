@@ -3,6 +3,7 @@ package operator
 import (
 	"context"
 	"slices"
+	"sync"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/operator/contract"
@@ -81,3 +82,9 @@ func (h Host) Channels(port int) (n int) {
 
 // Deploy returns a number that changes when the user's functions may have. Each reading after Prepare is logged.
 func (h Host) Deploy() uint64 { return contract.TaskOf(h.x.task).Deploy() }
+
+// Shared is that of contract.Task.
+func (h Host) Shared() *sync.Map { return contract.TaskOf(h.x.task).Shared() }
+
+// Record is that of contract.Task.
+func (h Host) Record(fresh uint64) uint64 { return contract.TaskOf(h.x.task).Record(fresh) }

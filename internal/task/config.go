@@ -2,6 +2,7 @@ package task
 
 import (
 	"cmp"
+	"sync"
 	"time"
 
 	"go.uber.org/zap"
@@ -46,6 +47,8 @@ type Config struct {
 
 	// Demand lets watermarks of tables rest; nil: none does. It needs all tasks in one process.
 	Demand *demand.Demand
+	// Shared is that of contract.Task.
+	Shared *sync.Map
 
 	// Rules are those of the topology's log. Default: the latest.
 	Rules rules.Rules

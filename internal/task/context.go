@@ -3,6 +3,7 @@ package task
 import (
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"time"
 
 	"go.uber.org/zap"
@@ -67,6 +68,8 @@ func (x *taskContext) Deploy() (deploy uint64) {
 }
 
 func (x *taskContext) Record(fresh uint64) uint64 { return x.recorded(recovery.DeterminantRand, fresh) }
+
+func (x *taskContext) Shared() *sync.Map { return x.cfg.Shared }
 
 func (x *taskContext) Restored() bool { return x.snapshots.chain > 0 || x.cfg.Start != nil }
 

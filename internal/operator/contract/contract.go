@@ -1,6 +1,8 @@
 package contract
 
 import (
+	"sync"
+
 	"github.com/askback/askback/internal/codec/lane"
 	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/internal/savepoint"
@@ -24,6 +26,8 @@ type Task interface {
 	Deploy() uint64
 	// Record makes a number from outside a determinant: a replay gets the one that was given first.
 	Record(fresh uint64) uint64
+	// Shared returns memory that all tasks of a local run share; else nil. What a task reads there needs Record.
+	Shared() *sync.Map
 	// BadRows shows that n rows keep a result from changing, and why one does. 0 ends that. Any goroutine may call it.
 	BadRows(n int, first error)
 	// Steer is called in Prepare, for the edge from one of the task's streams to an operator.
@@ -46,6 +50,7 @@ func (NoTask) Muted() bool                          { return false }
 func (NoTask) Adopted(string) bool                  { return false }
 func (NoTask) Deploy() uint64                       { return 0 }
 func (NoTask) Record(fresh uint64) uint64           { return fresh }
+func (NoTask) Shared() *sync.Map                    { return nil }
 func (NoTask) BadRows(int, error)                   {}
 func (NoTask) LargeState() int                      { return 0 }
 func (NoTask) EventTime() eventtime.Moment          { return eventtime.None }

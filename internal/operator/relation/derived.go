@@ -134,7 +134,7 @@ func (d *derived) advance(now, newest int64) {
 	first := gen != number(d.kept, keyGeneration, noGeneration)
 	if first {
 		d.kept.Put(keyGeneration, gen)
-		d.kept.Put(keyDeploy, int64(d.x.Deploy()))
+		d.kept.Put(keyDeploy, int64(d.deployOf(now)))
 		d.kept.Delete(keyBroken)
 		d.forgetFaults()
 	}
@@ -159,6 +159,14 @@ func (d *derived) advance(now, newest int64) {
 	if ended && d.stale() {
 		d.x.Fail(bolt.Permanent(fmt.Errorf("step %q: its input has ended with a bad row: %w", d.name, d.held.faults.first(keptFaults))))
 	}
+}
+
+// deployOf returns the deploy that the generation of a round counts for.
+func (d *derived) deployOf(round int64) uint64 {
+	if _, enriches := d.kernel.(*enriching); enriches && d.x.Rules().EnrichWaits() {
+		return deployBehind(d.x, round)
+	}
+	return d.x.Deploy()
 }
 
 func (d *derived) redeployed() bool { return int64(d.x.Deploy()) != number(d.kept, keyDeploy, 0) }

@@ -167,6 +167,7 @@ func (s *sequencer) close(by int, signed []byte) {
 	}
 	if s.Stale {
 		s.Open = s.stamp(s.Open, (generation(s.Last)+1)%generations)
+		noteOrigin(s.x, origin{s.Open, deploy})
 	}
 	s.Last, s.Open, s.Rows, s.Stale = s.Open, 0, 0, false
 	s.x.Advance(s.Last)

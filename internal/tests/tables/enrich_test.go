@@ -75,12 +75,12 @@ func TestEnrichWaitsForItsTableAtEachStart(t *testing.T) {
 		out := streamtest.Out(h, "out", table.Enrich(orders.Stream(), customers, order.customer, row.key).Left("named"))
 		edits.Send(edit{Kind: empty, Row: row{A: 1, C: "ada"}, Ends: true})
 		orders.Send(order{Customer: 1})
-		h.Advance(time.Second)
+		h.Advance(100 * time.Millisecond)
 		h.Restart()
 		orders.Send(order{Customer: 2})
-		h.Advance(2 * time.Second)
+		h.Advance(200 * time.Millisecond)
 		edits.Send(edit{Row: row{A: 2, C: "bob"}, Ends: true})
-		h.Advance(time.Second)
+		h.Advance(100 * time.Millisecond)
 		if got := names(out.Values()); !slices.Equal(got, []string{"ada", "bob"}) {
 			t.Errorf("got %q", got)
 		}
