@@ -179,7 +179,7 @@ func (e *Executor) Problem() *health.Problem {
 			p.WaitsFor = &peer
 		}
 	case bad > 0:
-		p.Kind, p.Since, p.Text = health.BadRows, badSince, staleResult(bad, firstBad)
+		p.Kind, p.Since, p.Text = health.BadRows, badSince, health.StaleResult(bad, firstBad)
 	case refuses != "":
 		p.Kind, p.Since, p.Text = health.Refused, refusesSince, refuses
 	case e.warning.kind != "":
@@ -231,11 +231,4 @@ func (s *stall) problem() string {
 		return fmt.Sprintf("waits for tuples on %s, which come next in its recorded order: %v has not sent them again", s.channel, s.peer)
 	}
 	return "has input and does not consume it"
-}
-
-func staleResult(bad int, first error) string {
-	if bad == 1 {
-		return fmt.Sprintf("keeps its result at the last good round until a bad row is corrected: %v", first)
-	}
-	return fmt.Sprintf("keeps its result at the last good round until %d errors in rows are corrected; one is: %v", bad, first)
 }

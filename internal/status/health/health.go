@@ -95,10 +95,10 @@ func Causes(all []Problem) (causes []Problem) {
 
 // Changes compares the problems that are known with all that tasks have now, and returns those to know from now on.
 // Begun are the causes whose task had none of that kind, and over those of which it has none any more. A task tells only
-// its worst problem, so a warning is not over while its task has another one.
+// its worst problem, so a warning is not over while its task has another one. BadRows begins anew with each row named.
 func Changes(known, all []Problem) (now, begun, over []Problem) {
 	now = Causes(all)
-	begun = missing(now, known)
+	begun = append(missing(now, known), nextBadRows(now, known)...)
 	for _, p := range missing(known, now) {
 		if p.Kind.Warns() && slices.ContainsFunc(all, func(q Problem) bool { return q.Task == p.Task }) {
 			now = append(now, p)
