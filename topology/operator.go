@@ -49,7 +49,10 @@ type Operator struct {
 	Tasks []*Task // by index of their alias
 
 	typed *meaning.Operator // of an operator of package stream; it is hashed in place of Semantics, Tick and the fields
+	hidden
 }
+
+type hidden = meaning.Hidden
 
 // TimedUnder reports whether the logs of the operator's tasks have a place for timers, under the rules r (see bolt.Task.Rules). It is for
 // the runtime. That of a typed sink which goes by message ids always has, since its tick follows from its settings.
@@ -109,15 +112,6 @@ const (
 // String returns "optimistic", "pessimistic per frame" or "pessimistic per tuple".
 func (p Pessimism) String() string {
 	return inWords("pessimism", int(p), "optimistic", "pessimistic per frame", "pessimistic per tuple")
-}
-
-func init() {
-	meaning.StepsOf = func(operator any) []meaning.Step {
-		if typed := operator.(*Operator).typed; typed != nil {
-			return typed.Steps
-		}
-		return nil
-	}
 }
 
 // greets reports whether a restored task has a run of its own before its next input.

@@ -10,8 +10,13 @@ import "time"
 // A Describer is a bolt or a source of package stream.
 type Describer interface{ Meaning() *Operator }
 
-// StepsOf returns the steps with state of a *topology.Operator; none if it is not typed. Package topology sets it.
-var StepsOf func(operator any) []Step
+// Hidden is embedded in topology.Operator. So the runtime can read an operator's steps, and they are no public API.
+type Hidden []Step
+
+func (h Hidden) steps() []Step { return h }
+
+// StepsOf returns the steps with state of a *topology.Operator; none if it is not typed.
+func StepsOf(operator interface{ steps() []Step }) []Step { return operator.steps() }
 
 // An Operator describes the steps that are fused to one operator.
 type Operator struct {
