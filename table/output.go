@@ -75,7 +75,7 @@ const (
 	Commit               // ends a round; the first one after a deploy has it even if nothing has changed
 )
 
-// To keeps a copy of a table in a mirror. Two rows with one key fail the job.
+// To keeps a copy of a table in a mirror. Two rows with one key are a bad row.
 //
 // A step of one task before the sink, whose name ends in "-rows", keeps the table. So when a deploy has
 // changed a function, the mirror is told how the new table differs from its copy.

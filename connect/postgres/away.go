@@ -64,8 +64,8 @@ func (s *held) commitEarlier(ctx context.Context) error {
 		if !is {
 			continue
 		}
-		earlier := *s
-		earlier.closed, earlier.db.task = u.batches, s.TaskOf(cell)
+		earlier := held{core: s.core, table: s.table, rivals: s.rivals, closed: u.batches}
+		earlier.db.task = s.TaskOf(cell)
 		if err := earlier.move(tx); err != nil {
 			return err
 		}

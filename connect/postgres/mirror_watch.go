@@ -24,6 +24,10 @@ func (b *board) leave(m *mirror) {
 	}
 }
 
+// headStart is the time that a mirror gets to connect and enter the board. Without it a start would take twice as many
+// connections, and the watches could take those that their mirrors need.
+const headStart = 2 * time.Second
+
 // A watch is a relation.Watch.
 type watch struct {
 	name  sinkName
@@ -35,6 +39,7 @@ type watch struct {
 	polling atomic.Bool
 	db      database // of the poll that runs
 	polled  atomic.Uint64
+	made    time.Time
 
 	shown   uint64
 	shownAt time.Time
@@ -45,6 +50,7 @@ func newWatch(c Config, b *board, name sinkName) *watch {
 	_ = c.normalize() // for its defaults; the sink reports what is wrong
 	w := &watch{name: name, board: b, db: database{open: c.Open, timeout: c.Timeout, positions: table(c.Positions)}}
 	w.ctx, w.stop = context.WithCancel(context.Background())
+	w.made = time.Now()
 	return w
 }
 
@@ -66,7 +72,8 @@ func (w *watch) Asks() uint64 {
 // read returns the latest that is known of the ledger, without waiting.
 func (w *watch) read() uint64 {
 	near, isNear := w.board.mirrors.Load(w.name)
-	if !w.polling.Load() && (!isNear || w.db.db != nil) {
+	isFar := !isNear && time.Since(w.made) > headStart
+	if !w.polling.Load() && (isFar || w.db.db != nil) {
 		w.polling.Store(true)
 		w.polls.Go(func() { w.poll(isNear) })
 	}

@@ -103,7 +103,7 @@ type world struct {
 }
 
 func newWorld(t *testing.T, views []view) *world {
-	dsn := pgtest.StartLogical(t, "timezone=UTC", "jit=off", "max_connections=100").DSN()
+	dsn := pgtest.StartLogical(t, "timezone=UTC", "jit=off", "max_connections=60").DSN()
 	w := &world{T: t, views: views, dsn: dsn, dir: t.TempDir(), db: must.Get(sql.Open("pgx", dsn))}
 	t.Cleanup(func() { _ = w.db.Close() })
 	w.load("testdata/schema.sql")
