@@ -26,11 +26,15 @@ const (
 	flawText
 )
 
-// elements returns those of vals, separated by NUL.
-func (w write) elements() string {
-	sum := sha256.Sum256([]byte(w.key))
-	all := w.values + hex.EncodeToString(sum[:16]) + "\x00" + w.flaw
-	return all[:len(all)-1]
+// appendElements appends those of vals, separated by NUL.
+func (w write) appendElements(dst []byte) []byte {
+	start := len(dst)
+	dst = append(dst, w.key...)
+	sum := sha256.Sum256(dst[start:])
+	dst = append(dst[:start], w.values...)
+	dst = append(hex.AppendEncode(dst, sum[:16]), 0)
+	dst = append(dst, w.flaw...)
+	return dst[:len(dst)-1]
 }
 
 // extra returns the expression for such an element.
@@ -50,7 +54,39 @@ func (t *target) staged(condition string) string {
 	return fmt.Sprintf("(SELECT %s FROM %s WHERE %s) s", strings.Join(columns, ", "), t.stage, condition)
 }
 
-var copyEscapes = strings.NewReplacer(`\`, `\\`, "\n", `\n`, "\r", `\r`, "\t", `\t`, "\x00", ",")
+// copyEscapes has what COPY's text takes for a byte of the elements, if that is not the byte itself.
+var copyEscapes = [256]string{'\\': `\\`, '\n': `\n`, '\r': `\r`, '\t': `\t`, 0: ","}
+
+// A copyText reads writes as lines of COPY.
+type copyText struct {
+	id       int64
+	writes   []write
+	text     bytes.Buffer
+	elements []byte
+}
+
+func (c *copyText) Read(p []byte) (int, error) {
+	for ; len(c.writes) > 0 && c.text.Len() < len(p); c.writes = c.writes[1:] {
+		c.text.Write(c.appendLine(c.text.AvailableBuffer(), c.writes[0]))
+	}
+	return c.text.Read(p)
+}
+
+func (c *copyText) appendLine(line []byte, w write) []byte {
+	for _, n := range [...]int64{c.id, w.serial, int64(w.op)} {
+		line = append(strconv.AppendInt(line, n, 10), '\t')
+	}
+	line = append(line, '{')
+	c.elements = w.appendElements(c.elements[:0])
+	for _, b := range c.elements {
+		if escape := copyEscapes[b]; escape != "" {
+			line = append(line, escape...)
+		} else {
+			line = append(line, b)
+		}
+	}
+	return append(line, "}\n"...)
+}
 
 // copy stages writes: by COPY, unless the driver is not pgx or is wrapped.
 func (t *target) copy(tx transaction, writes []write) error {
@@ -65,14 +101,8 @@ func (t *target) copy(tx transaction, writes []write) error {
 		if copied = is; !is {
 			return nil
 		}
-		var text []byte
-		for _, w := range writes {
-			for _, n := range [...]int64{t.id, w.serial, int64(w.op)} {
-				text = append(strconv.AppendInt(text, n, 10), '\t')
-			}
-			text = append(append(append(text, '{'), copyEscapes.Replace(w.elements())...), "}\n"...)
-		}
-		_, err := conn.Conn().PgConn().CopyFrom(tx.ctx, bytes.NewReader(text), "COPY "+t.stage+" FROM STDIN")
+		text := &copyText{id: t.id, writes: writes}
+		_, err := conn.Conn().PgConn().CopyFrom(tx.ctx, text, "COPY "+t.stage+" FROM STDIN")
 		return err
 	})
 	if err != nil || copied {
@@ -80,7 +110,7 @@ func (t *target) copy(tx transaction, writes []write) error {
 	}
 	writes = slices.Clone(writes)
 	for i, w := range writes {
-		vals := appendElement(nil, "{"+strings.ReplaceAll(w.elements(), "\x00", ",")+"}")
+		vals := appendElement(nil, "{"+strings.ReplaceAll(string(w.appendElements(nil)), "\x00", ",")+"}")
 		writes[i].values = fmt.Sprintf("%d\x00%d\x00%s", w.serial, w.op, vals)
 	}
 	rows, values := t.unnest(writes)
