@@ -50,6 +50,18 @@ func (db database) hasSales() {
 	})
 }
 
+// forgetsLog waits until the slot has passed all that is in the log now. Else a restart would wait for the server to
+// decode the mirror's own rows again.
+func (db database) forgetsLog() {
+	var end string
+	db.get("SELECT pg_current_wal_lsn()::text", &end)
+	db.t.poll("the slot to pass the first load", time.Second, db.limit, func() (passed bool) {
+		db.do("CHECKPOINT")
+		db.get("SELECT bool_and(restart_lsn >= '"+end+"') FROM pg_replication_slots", &passed)
+		return passed
+	})
+}
+
 // restart measures the first load, and a start of the same program until a new change is in the target.
 func (t tablesTrial) restart() {
 	db, _ := t.shop(1)
@@ -66,6 +78,7 @@ func (t tablesTrial) restart() {
 	t.put("restart-memory", float64(load.Peak)/(1<<20), "MiB")
 	t.put("restart-load", ms(load.CPU), "ms")
 
+	db.forgetsLog()
 	c.kill()
 	db.do("UPDATE orders SET cents = cents + 1 WHERE id = 0")
 	t.name += "-again"

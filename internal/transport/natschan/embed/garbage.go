@@ -52,5 +52,5 @@ type heap struct{ live, all, gogc, limit, scanned uint64 }
 // the limit that follows from a container's is no tuning.
 func (h heap) littered() bool {
 	return h.gogc == 100 && (h.limit == math.MaxInt64 || h.limit == uint64(capacity.Bound())) && (h.live >= largeHeap && h.all > h.live+h.live/2 ||
-		h.all > h.live+max(leastGarbage, h.live/4, 2*h.scanned))
+		h.all > h.live+max(leastGarbage, h.live/4, h.scanned))
 }
