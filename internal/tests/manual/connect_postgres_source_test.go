@@ -53,3 +53,30 @@ func TestConnectPostgresSource(test *testing.T) {
 	_, err := askback.Run(ctx, t, askback.WithDrain(seen, 0))
 	must.Do(test, errors.Join(err, ctx.Err()))
 }
+
+func TestConnectPostgresTogether(test *testing.T) {
+	suite.System(test)
+	dsn := pgtest.Start(test).DSN()
+	open := func() (*sql.DB, error) { return sql.Open("pgx", dsn) }
+	admin := must.Get(open())
+	defer func() { _ = admin.Close() }()
+	must.Get(admin.Exec(`CREATE TABLE customers (id int PRIMARY KEY);
+		CREATE TABLE orders (id int PRIMARY KEY, customer int REFERENCES customers)`))
+	type Customer struct{ ID int }
+	type Order struct{ ID, Customer int }
+	t := stream.New("sales")
+	placed := stream.From(t, "placed", stream.Slice(Order{1, 7}, Order{2, 8}))
+	orders := table.Load(placed, "orders", func(o Order) int { return o.ID })
+	customers := table.Map(orders, "customers", func(o Order) Customer { return Customer{o.Customer} })
+
+	postgres.Together("out", postgres.Config{Open: open},
+		postgres.Into(customers, postgres.Config{Table: "customers", Key: []string{"id"}}),
+		postgres.Into(orders, postgres.Config{Table: "orders", Key: []string{"id"}}))
+
+	must.Get(askback.Run(test.Context(), t))
+	var pairs int
+	must.Do(test, admin.QueryRow("SELECT count(*) FROM orders JOIN customers c ON c.id = customer").Scan(&pairs))
+	if pairs != 2 {
+		test.Errorf("%d orders have their customer, want 2", pairs)
+	}
+}
