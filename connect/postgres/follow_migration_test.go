@@ -97,6 +97,48 @@ func TestFollowMigrationsThatOnlyLookHarmless(t *testing.T) {
 	})
 }
 
+// Each migration is taken back before the job starts again, so only the log shows it.
+func TestFollowMigrationsThatWereTakenBack(t *testing.T) {
+	pg := startShared(t, pgtest.StartLogical)
+	const (
+		full    = "ALTER TABLE t REPLICA IDENTITY FULL;"
+		dropKey = "ALTER TABLE t DROP CONSTRAINT t_pkey"
+		addKey  = "ALTER TABLE t ADD PRIMARY KEY (id)"
+		twin    = "INSERT INTO t VALUES (1, 0)"
+		noTwin  = "DELETE FROM t WHERE n = 0"
+	)
+	for name, c := range map[string]struct {
+		schema     string
+		statements []string
+		copies     int
+	}{
+		"no key":      {pairs + full, []string{dropKey, twin, noTwin, addKey}, 1},
+		"a wider key": {pairs, []string{dropKey + ", ADD PRIMARY KEY (id, n)", twin, noTwin, dropKey, addKey}, 1},
+		"another column": {pairs, []string{
+			"ALTER TABLE t RENAME n TO old; ALTER TABLE t ADD n int", "UPDATE t SET n = 100 * old",
+			"ALTER TABLE t DROP n; ALTER TABLE t RENAME old TO n",
+		}, 1},
+		"the identity of a partition": {partitions + "CREATE UNIQUE INDEX by_n ON low (n);", []string{
+			"ALTER TABLE low REPLICA IDENTITY USING INDEX by_n", "DELETE FROM t WHERE id = 1",
+			"ALTER TABLE low REPLICA IDENTITY DEFAULT",
+		}, 1},
+		"harmless": {pairs + full + "ALTER TABLE t ADD unread int;", []string{
+			"UPDATE t SET n = 1", "ALTER TABLE t DROP unread, ALTER n SET DEFAULT 0, ADD later int",
+		}, 0},
+	} {
+		apart(t, pg, name, c.schema+publish, func(w *world) {
+			v := newView()
+			j := w.start(into[pair](v))
+			j.shows(v, pairsText)
+			j.stop()
+			w.exec(c.statements...)
+			w.exec("INSERT INTO t VALUES (3, 30)")
+			w.start(into[pair](v)).shows(v, pairsText)
+			w.copiedAgain(c.copies)
+		})
+	}
+}
+
 func TestFollowIdentityByUniqueIndex(t *testing.T) {
 	suite.System(t)
 	w, v := newWorld(t, `CREATE TABLE t (id int NOT NULL, n int NOT NULL); INSERT INTO t VALUES (1, 10), (2, 20);

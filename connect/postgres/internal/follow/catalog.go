@@ -62,6 +62,7 @@ type relation struct {
 	Shared                bool     // some publication has a row filter or a list of columns for it, or for a table above or below
 	Key                   []string // the columns of the index that is its replica identity, or else of its primary key
 	Primary               bool     // they are those of the primary key
+	KeyOrigin             origin   // of that index
 	Columns               []column
 	Parts                 []part // the table, and all below it
 	Types, TypeRelations  []uint32
@@ -79,6 +80,7 @@ type column struct {
 	Generated           string  // "s": stored, "v": virtual
 	Declared, Collation uint32  // Declared is its own type
 	Labels              []label // if Base is an enum
+	origin
 }
 
 type part struct {
@@ -111,7 +113,8 @@ parts AS (SELECT c.oid::bigint, relfilenode::bigint AS file, c.oid::regclass::te
 			AND ctid.attnum = -1 AND NOT a.attislocal AND a.xmin = ctid.xmin AND a.cmin = ctid.cmin) THEN true
 		ELSE relkind = 'r' AND pg_relation_size(c.oid) = 0 END AS harmless
 	FROM tree JOIN pg_class c ON c.oid = id),
-attributes AS (SELECT a.xmin::text AS version, a.* FROM pg_attribute a JOIN root ON attrelid = root.oid WHERE attnum > 0 AND NOT attisdropped),
+attributes AS (SELECT a.xmin::text AS version, age(a.xmin), a.*
+	FROM pg_attribute a JOIN root ON attrelid = root.oid WHERE attnum > 0 AND NOT attisdropped),
 types (number, id, list, nested) AS (SELECT attnum, atttypid, false, false FROM attributes UNION
 	SELECT number, below, list OR typcategory = 'A' AND typtype <> 'd', nested OR typtype = 'c' FROM types JOIN pg_type t ON t.oid = id,
 	LATERAL (SELECT typbasetype WHERE typtype = 'd' UNION ALL SELECT typelem WHERE typtype <> 'd' AND typcategory = 'A'
@@ -132,9 +135,10 @@ SELECT root.oid::bigint, relfilenode::bigint AS file, root.oid::regclass::text A
 	EXISTS (SELECT FROM pg_publication_rel WHERE prrelid IN (TABLE above UNION SELECT id FROM tree)
 		AND (prqual IS NOT NULL OR prattrs IS NOT NULL)) AS shared,
 	ARRAY(SELECT attname FROM unnest(indkey) WITH ORDINALITY k (number, place) JOIN attributes ON attnum = number WHERE place <= indnkeyatts ORDER BY place) AS key,
+	json_build_object('xid', pg_index.xmin::text::bigint, 'age', age(pg_index.xmin)) AS keyorigin,
 	(SELECT json_agg(c) FROM (SELECT attname AS name, concat_ws(' ', atttypid, atttypmod, attcollation) AS type, version, attnum AS number, id::bigint AS base, list AS array,
 		typcategory = 'S' AS textual, attgenerated AS generated, has_column_privilege(root.oid, attnum, 'SELECT') AS readable,
-		atttypid::bigint AS declared, attcollation::bigint AS collation,
+		atttypid::bigint AS declared, attcollation::bigint AS collation, version::bigint AS xid, age,
 		(SELECT json_agg(l) FROM (SELECT oid::bigint, enumlabel AS text, xmin::text::bigint AS xid, age(xmin)
 			FROM pg_enum WHERE enumtypid = id) l) AS labels,
 		CASE WHEN NOT list AND (typtype = 'c' OR typtype = 'e' AND id <> atttypid) THEN '::' || id::regtype END AS cast,

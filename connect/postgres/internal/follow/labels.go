@@ -7,14 +7,10 @@ import "strings"
 
 // A label is a row of pg_enum.
 type label struct {
-	OID  uint32
-	Text string
-	XID  uint32 // of the transaction that has added or renamed it
-	Age  int32  // of that
+	OID    uint32
+	Text   string
+	origin // it was added or renamed then
 }
-
-// recentAge is an age below which the IDs of transactions can be compared, although they wrap around.
-const recentAge = 1 << 20
 
 // An enum has the labels of a column by their text. In an array that is the text between the quotes.
 type enum struct {
@@ -61,8 +57,7 @@ func (e enum) has(text []byte, xid uint32) bool {
 
 func (e enum) hasLabel(text []byte, xid uint32) bool {
 	l, there := e.labels[string(text)]
-	named := int32(l.XID - xid) // so many transactions after the one that has used the name
-	return there && (uint32(l.Age) >= recentAge || named <= 0)
+	return there && (l.XID == xid || l.precedes(xid))
 }
 
 func isPunctuation(c byte) bool { return c == '{' || c == '}' || c == ',' }

@@ -17,7 +17,8 @@ type log struct {
 	wire      *wire
 	block     []byte // what is left of it
 	bindings  map[uint32][]binding
-	described uint32 // the table that the server has described since the last change; 0: none
+	described uint32   // the table that the server has described since the last change; 0: none
+	identity  []string // of that table
 
 	// The running transaction.
 	commit commit // zero: there is none
@@ -38,6 +39,7 @@ type binding struct {
 	identity []bool // by field: the old row of a change has it
 	key      []int
 	labelled []labelled
+	premises []premise
 	whole    bool // they have all, and the key identifies them
 	keyed    bool // it does
 }
@@ -200,7 +202,7 @@ func (r *reader) apply(ctx context.Context, kind byte, m []byte, sent int64) err
 		if err := rel.Decode(m); err != nil {
 			return err
 		}
-		r.described = rel.RelationID
+		r.described, r.identity = rel.RelationID, identityOf(&rel)
 		return r.bind(ctx, &rel)
 	case 'I', 'U', 'D', 'T':
 		described := r.described
@@ -237,7 +239,7 @@ func (r *reader) bind(ctx context.Context, rel *pglogrepl.RelationMessage) error
 		if t.OID != rel.RelationID {
 			continue
 		}
-		b := binding{source: t, whole: true, keyed: true}
+		b := binding{source: t, whole: true, keyed: true, premises: t.premises(rel, r.server.major())}
 		for _, f := range t.Fields {
 			at, identifies := find(f.Column)
 			b.fields, b.identity, b.whole = append(b.fields, at), append(b.identity, identifies), b.whole && at >= 0
@@ -348,9 +350,16 @@ func (r *reader) vet(ctx context.Context, b *binding, described uint32) error {
 		r.copyAgain(ctx, b.source, "its log has rows of a partition that is gone")
 		return nil
 	}
-	if !b.whole {
+	if !b.whole || described != 0 && b.missesKey(r.identity) {
 		r.copyAgain(ctx, b.source, "for a time its log has lacked a column or the key")
 		return nil
+	}
+	for _, p := range b.premises {
+		if !p.precedes(r.xid) {
+			r.probed = "" // its age may be out of date
+			r.copyAgain(ctx, b.source, p.otherwise)
+			return nil
+		}
 	}
 	if r.knowsLabels(b) {
 		return nil

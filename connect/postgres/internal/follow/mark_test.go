@@ -35,7 +35,8 @@ func TestMarkOfRelease03(t *testing.T) {
 }
 
 func TestLabelsOfAnArray(t *testing.T) {
-	e := enumOf(column{Array: true, Labels: []label{{Text: "a"}, {Text: `b, "\`}, {Text: ""}, {Text: "new", XID: 9}}})
+	renamed := label{Text: "new", origin: origin{XID: 9, Age: 50_000_000}}
+	e := enumOf(column{Array: true, Labels: []label{{Text: "a"}, {Text: `b, "\`}, {Text: ""}, renamed}})
 	for text, want := range map[string]bool{
 		`{}`: true, `{{a,NULL},{"",a}}`: true, `[0:1]={"b, \"\\",a}`: true,
 		`{a,b}`: false, `{"NULL"}`: false, `{"",b}`: false, `{new}`: false,
