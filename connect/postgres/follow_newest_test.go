@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/askback/askback/connect/postgres"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/pgtest"
 	"github.com/askback/askback/internal/testkit/suite"
 )
@@ -228,6 +229,9 @@ func TestFollowPrintedSQL(t *testing.T) {
 		stored  = "ALTER TABLE t ADD twice int GENERATED ALWAYS AS (2 * n) STORED;"
 		virtual = "ALTER TABLE t ADD twice int GENERATED ALWAYS AS (2 * n) VIRTUAL;"
 		all     = "CREATE PUBLICATION askback FOR ALL TABLES"
+		listed  = "CREATE PUBLICATION askback FOR TABLE t (id, n)"
+		derived = "CREATE TABLE t (m int, id int GENERATED ALWAYS AS (m) STORED PRIMARY KEY, n int);" +
+			"INSERT INTO t (m, n) VALUES (1, 10);"
 	)
 	w := newestWorld(t, "")
 	for schema, follows := range map[string]bool{
@@ -235,9 +239,11 @@ func TestFollowPrintedSQL(t *testing.T) {
 		pairs + stored + full + "CREATE PUBLICATION askback": true,
 		partitions + all:                                     true,
 		pairs + "ALTER TABLE t SET UNLOGGED;" + all:          true,
-		pairs + virtual + full:                               false,
-		"CREATE UNLOGGED TABLE t (id int, n int);" + all:     false,
-		pairs + other + all + " WITH (publish = 'insert')":   false,
+		derived + listed + " WHERE (id > 0)":                 true,
+		pairs + full + "ALTER TABLE t ADD unread int;" + listed + " WITH (publish = 'insert')": false,
+		pairs + virtual + full:                                                                    false,
+		"CREATE UNLOGGED TABLE t (id int, n int);" + all:                                          false,
+		pairs + other + all + " WITH (publish = 'insert')":                                        false,
 		pairs + other + "CREATE PUBLICATION askback FOR TABLE t, other WITH (publish = 'insert')": false,
 	} {
 		t.Log(schema)
@@ -255,4 +261,33 @@ func TestFollowPrintedSQL(t *testing.T) {
 			j.stop()
 		}
 	}
+}
+
+// A partition does not inherit the replica identity, so only a primary key makes the next one safe.
+func TestFollowPrintedSQLAndLaterPartitions(t *testing.T) {
+	suite.System(t)
+	w := newWorld(t, "CREATE TABLE t (id int, n int) PARTITION BY RANGE (id);"+
+		"CREATE TABLE low PARTITION OF t FOR VALUES FROM (0) TO (2)")
+	w.config.NoCopy = true
+	w.mend(counted(new(atomic.Int64)), "not ready")
+	w.exec("CREATE TABLE high PARTITION OF t DEFAULT; INSERT INTO t VALUES (1, 1), (2, 2)", "UPDATE t SET n = 3")
+
+	w.exec("ALTER TABLE t REPLICA IDENTITY FULL; ALTER TABLE low REPLICA IDENTITY FULL;" +
+		"ALTER TABLE high REPLICA IDENTITY FULL;" + publish)
+	w.start(counted(new(atomic.Int64))).answers("SELECT state FROM pg_stat_replication", "streaming")
+}
+
+// Only the replica identity needs a lock that a query of the application prevents. The script goes on, as in psql.
+func TestFollowPrintedSQLAfterAFailedLine(t *testing.T) {
+	suite.System(t)
+	w := newWorld(t, pairs+"ALTER TABLE t REPLICA IDENTITY NOTHING")
+	_, script, _ := strings.Cut(w.start(into[pair](newView())).fails("REPLICA IDENTITY"), "start again:\n")
+	reading := w.begin("TABLE t")
+	session := must.Get(w.db.Conn(t.Context()))
+	for line := range strings.Lines("SET lock_timeout = 1;\n" + script) {
+		_, _ = session.ExecContext(t.Context(), line)
+	}
+	must.Do(t, session.Close())
+	must.Do(t, reading.Rollback())
+	w.exec("UPDATE t SET n = 1")
 }

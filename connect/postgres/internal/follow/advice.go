@@ -28,6 +28,17 @@ type advice struct {
 	unpublished []string // the tables that may be added to the publication
 	own         []uint32 // the tables and partitions that may have their updates published
 	generated   bool     // the publication must have generated columns
+	identifies  bool     // a line sets a replica identity
+}
+
+// script returns the lines. Those from a number on are about tables. Setting an identity takes a stronger lock than
+// publishing does, and may fail alone, so these lines are then one transaction.
+func (a *advice) script(tables int) string {
+	lines := a.lacks
+	if a.identifies {
+		lines = slices.Concat(lines[:tables], lacks{"BEGIN;"}, lines[tables:], lacks{"COMMIT;"})
+	}
+	return strings.Join(lines, "\n")
 }
 
 // check notes what a table lacks.
@@ -55,12 +66,26 @@ func (a *advice) check(t *source) {
 	if !keyed {
 		return
 	}
+	stored := slices.ContainsFunc(t.readColumns(), func(c column) bool { return c.Generated == "s" })
+	if stored && !whole && s.major() >= 18 { // the list of columns that goes may be all that publishes it
+		a.needGenerated()
+	}
 	a.need(whole || !t.Published, "ALTER PUBLICATION %[1]s DROP TABLE %[2]s; ALTER PUBLICATION %[1]s ADD TABLE "+
 		"%[2]s; -- without a row filter or a list of columns", publication, t.Name)
-	for _, p := range t.Parts {
-		a.own = append(a.own, p.OID)
+	in := t.Published || t.Listed || t.Covered
+	if t.Kind == "p" && !t.Primary {
+		a.need(in, "-- A new partition of %s does not inherit its replica identity, and could not be updated. If you "+
+			"set that for each one, add the table to publication %s, with publish_via_partition_root.",
+			t.Name, publication)
+		return
 	}
-	if !t.Published && !t.Listed && !t.Covered && !slices.Contains(a.unpublished, t.Name) {
+	for _, p := range t.Parts {
+		listedInPart := whole && t.Shared && p.Identity == "f" // a list of columns is less than that identity
+		if !listedInPart {
+			a.own = append(a.own, p.OID)
+		}
+	}
+	if !in && !slices.Contains(a.unpublished, t.Name) {
 		a.unpublished = append(a.unpublished, t.Name)
 	}
 }
@@ -108,6 +133,7 @@ func (a *advice) checkIdentities(t *source) bool {
 				"and generated columns of all its publications allow that.", p.Name, want)
 		default:
 			a.need(false, "ALTER TABLE %s REPLICA IDENTITY %s;", p.Name, want)
+			a.identifies = true
 		}
 	}
 	return safe

@@ -217,6 +217,7 @@ func (r *reader) describe(ctx context.Context) (tables []*source, err error) {
 	l.need(s.Level == "logical", "ALTER SYSTEM SET wal_level = logical; -- and restart the server")
 	l.need(s.Replicates, "ALTER ROLE %s REPLICATION;", s.Role)
 	l.need(s.Room || r.at.Plan != nil, "-- All replication slots are taken: drop one, or raise max_replication_slots and restart the server.")
+	ofServer := len(l.lacks)
 	for i := range r.Targets {
 		t := &source{Target: &r.Targets[i], index: i, rows: slab{of: r.Targets[i].Type}}
 		if err := r.db.get(ctx, &t.relation, relationQuery, t.Table, r.Publication); sqlState(err) == "42501" {
@@ -234,7 +235,7 @@ func (r *reader) describe(ctx context.Context) (tables []*source, err error) {
 		tables = append(tables, t)
 	}
 	l.checkPublication()
-	script := strings.Join(l.lacks, "\n")
+	script := l.script(ofServer)
 	switch {
 	case script == "":
 		r.wasReady = true
