@@ -45,6 +45,11 @@ func (m *mirror) blame(tx transaction, b backlog, shares []*share, refused error
 		return fmt.Errorf("postgres: table %s stays at its last good round: %w", m.of.Table, refused), nil
 	}
 	for _, s := range shares {
+		if err := s.checkDeletes(tx, refused); err != nil {
+			return nil, err
+		}
+	}
+	for _, s := range shares {
 		// By itself, a good row may lack the row of a target that it refers to.
 		if s.want.all() == 0 || s.tied && sqlState(refused) == "23503" {
 			continue
@@ -64,6 +69,24 @@ func (m *mirror) blame(tx transaction, b backlog, shares []*share, refused error
 		}
 	}
 	return refusesRow(m.of.Table, correctIt, e.ColumnName, fmt.Sprintf("%v %.400s", refused, e.Detail)), nil
+}
+
+// checkDeletes returns a misfit if the key of a delete is no longer a value of its type, as after a label of an enum
+// was renamed. The source has no row that could be corrected.
+func (s *share) checkDeletes(tx transaction, refused error) error {
+	if s.want[tables.Delete-tables.Insert] == 0 {
+		return nil
+	}
+	var casts []string
+	for _, i := range s.row.key {
+		casts = append(casts, "count("+s.wanted(i)+")")
+	}
+	deletes, _ := s.writes(tables.Delete)
+	invalid, err := repeats(tx, "SELECT "+strings.Join(casts, ", ")+" FROM "+deletes, refused)
+	if invalid {
+		return misfit("the job deletes a key that its type no longer takes")
+	}
+	return err
 }
 
 // blame returns the alert for the refusal of the write with a serial; that is 0 if the write is unknown.

@@ -150,6 +150,20 @@ func TestMirrorFollowsMigrations(t *testing.T) {
 		j.mirrored()
 		w.lost("1")
 	})
+	for name, key := range map[string][]string{"a label in the key": {"v"}, "a label without a key": nil} {
+		const schema = `CREATE TYPE state AS ENUM ('new', 'paid'); CREATE TABLE m (v state PRIMARY KEY);
+			CREATE TABLE t (id int PRIMARY KEY, v state); INSERT INTO t VALUES (1, 'new');`
+		apart(t, pg, name+" is renamed", schema+publish, func(w *world) {
+			type state struct{ V string }
+			j := w.start(func(db *postgres.Database) {
+				to := postgres.Mirror[state](postgres.Config{Open: w.open, Table: "m", Key: key})
+				table.To(postgres.Table[state](db, "t"), "out", to)
+			})
+			j.equals("TABLE m", "SELECT v FROM t")
+			w.exec("ALTER TYPE state RENAME VALUE 'new' TO 'open'", "INSERT INTO t VALUES (2, 'paid')")
+			j.equals("TABLE m", "SELECT v FROM t")
+		})
+	}
 	apart(t, pg, "the target is from a backup", cells("text", "text"), func(w *world) {
 		j := w.start(copied[cell[string]](w))
 		j.mirrored()
