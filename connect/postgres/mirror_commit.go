@@ -205,6 +205,8 @@ func (m *mirror) classify(err error) error {
 	switch {
 	case err == nil:
 		return nil
+	case sqlState(err) == "42P01": // the next claim creates the mirror's own tables, or reports a missing target
+		err = bolt.Outage(err)
 	case bolt.IsPermanent(err), remedyFor(err) != "":
 	case isRefusal(suspect(err)): // as for a character that the database's encoding lacks
 		err = bolt.Permanent(fmt.Errorf("table %s cannot stage a round: %w", m.of.Held, err))

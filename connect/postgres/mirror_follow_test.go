@@ -164,6 +164,16 @@ func TestMirrorFollowsMigrations(t *testing.T) {
 			j.equals("TABLE m", "SELECT v FROM t")
 		})
 	}
+	apart(t, pg, "the stage is dropped", cells("text", "varchar(3)"), func(w *world) {
+		j := w.start(copied[cell[string]](w))
+		j.mirrored()
+		w.exec("UPDATE t SET v = CASE id WHEN 1 THEN 'new' ELSE 'too long' END")
+		j.says("refuses a row")
+		w.exec("DROP TABLE m_round", "UPDATE t SET v = 'ok' WHERE id = 2")
+		j.mirrored()
+		w.exec("DROP TABLE m", "UPDATE t SET v = 'end'")
+		j.fails(`relation "m" does not exist`, "create it")
+	})
 	apart(t, pg, "the target is from a backup", cells("text", "text"), func(w *world) {
 		j := w.start(copied[cell[string]](w))
 		j.mirrored()
