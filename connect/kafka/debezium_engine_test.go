@@ -145,6 +145,11 @@ func histories() map[string]history {
 		"longer_key": equal(`ALTER TABLE @ ALTER id TYPE bigint`, update),
 		"renamed_key": {plain, []string{`ALTER TABLE @ RENAME id TO number`, `DELETE FROM @ WHERE number = 1`, update},
 			rowsAs[centsRow], `SELECT cents::text FROM @`, nil},
+		"renamed_keys": loud(history{
+			create:  plain + ";" + widen,
+			changes: []string{`ALTER TABLE @ RENAME id TO uid; ALTER TABLE @ RENAME tenant TO org`, update},
+			read:    rowsAs[centsRow],
+		}, "primary key [org uid]"),
 
 		"unread_columns":   equal(addFee, `ALTER TABLE @ DROP tenant`, update),
 		"added_column":     fees(addFee, `INSERT INTO @ VALUES (3, 300, 7, 9)`),

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+
+	"github.com/askback/askback/internal/row"
 )
 
 // A changeEvent is a decoder of change events that tells about the last one. Its lists never change.
@@ -154,19 +156,24 @@ func (r *tableReader) followsKey(t *track, e *edit, columns []string) bool {
 }
 
 // renamedTo reports whether a key may be the stored one under other names: each column that differs is new to the
-// table, and the one in whose place it stands is gone.
+// table, and the one in whose place it stands is gone. Keys are stored in the order of their names, so two columns with
+// unlike names may have changed places.
 func (s *shape) renamedTo(key, columns []string) bool {
 	if len(key) != len(s.Key) {
 		return false
 	}
+	unlike := 0
 	for i, name := range key {
 		was := s.Key[i]
+		if !row.Alike(name, was) {
+			unlike++
+		}
 		moved := slices.Contains(s.Key, name) || slices.Contains(key, was)
 		if name != was && (moved || slices.Contains(s.Columns, name) || slices.Contains(columns, was)) {
 			return false
 		}
 	}
-	return true
+	return unlike <= 1
 }
 
 // vanished returns an optional column that an event lacks although an earlier one had it; "" if there is none.
