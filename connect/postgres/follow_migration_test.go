@@ -124,6 +124,7 @@ func TestFollowMigrationsThatWereTakenBack(t *testing.T) {
 		}, 1},
 		"harmless": {pairs + full + "ALTER TABLE t ADD unread int;", []string{
 			"UPDATE t SET n = 1", "ALTER TABLE t DROP unread, ALTER n SET DEFAULT 0, ADD later int",
+			"REINDEX TABLE CONCURRENTLY t",
 		}, 0},
 	} {
 		apart(t, pg, name, c.schema+publish, func(w *world) {

@@ -97,6 +97,9 @@ type part struct {
 //
 // A partition has been one from its creation on if it inherits a column whose row in the catalog was written
 // by the same command as that of its ctid. Attaching and detaching write the rows of all columns anew.
+//
+// REINDEX CONCURRENTLY writes the rows of a key's index and constraint anew, but not that by which the constraint
+// depends on the table.
 const relationQuery = `WITH RECURSIVE root AS (SELECT * FROM pg_class WHERE oid = to_regclass($1)),
 tree (id, attach, age) AS (SELECT oid, '', 0 FROM root
 	UNION ALL SELECT inhrelid, i.xmin::text, age(i.xmin) FROM tree JOIN pg_inherits i ON inhparent = id),
@@ -135,7 +138,10 @@ SELECT root.oid::bigint, relfilenode::bigint AS file, root.oid::regclass::text A
 	EXISTS (SELECT FROM pg_publication_rel WHERE prrelid IN (TABLE above UNION SELECT id FROM tree)
 		AND (prqual IS NOT NULL OR prattrs IS NOT NULL)) AS shared,
 	ARRAY(SELECT attname FROM unnest(indkey) WITH ORDINALITY k (number, place) JOIN attributes ON attnum = number WHERE place <= indnkeyatts ORDER BY place) AS key,
-	json_build_object('xid', pg_index.xmin::text::bigint, 'age', age(pg_index.xmin)) AS keyorigin,
+	(SELECT json_build_object('xid', x::text::bigint, 'age', age(x)) FROM coalesce((SELECT d.xmin FROM pg_constraint k
+		JOIN pg_depend d ON classid = 'pg_constraint'::regclass AND objid = k.oid AND refobjid = root.oid
+		WHERE conrelid = root.oid AND conindid = indexrelid AND contype IN ('p', 'u') LIMIT 1), pg_index.xmin) x)
+		AS keyorigin,
 	(SELECT json_agg(c) FROM (SELECT attname AS name, concat_ws(' ', atttypid, atttypmod, attcollation) AS type, version, attnum AS number, id::bigint AS base, list AS array,
 		typcategory = 'S' AS textual, attgenerated AS generated, has_column_privilege(root.oid, attnum, 'SELECT') AS readable,
 		atttypid::bigint AS declared, attcollation::bigint AS collation, version::bigint AS xid, age,
