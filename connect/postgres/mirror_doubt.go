@@ -174,11 +174,22 @@ func (m *mirror) recount(tx transaction, want int64, idle bool) error {
 	return misfit(fmt.Sprintf("it has %d rows, and should have %d", n, want))
 }
 
-// files returns a text that changes when a target is emptied, rewritten or replaced. A partitioned table has no file.
+// files returns a text that changes when a target is emptied, rewritten or replaced, or a column that the mirror
+// writes is made anew. A partitioned table has no file.
 func (m *mirror) files(tx transaction) (text string, err error) {
 	const query = `SELECT coalesce(string_agg(coalesce(pg_relation_filenode(t), t::oid)::text, ' '), '')
 		FROM unnest($1::text[]) name, to_regclass(name) t`
 	err = m.db.row(tx.ctx, tx.tx, query, m.targets[0].group).Scan(&text)
+	if err != nil {
+		return "", err
+	}
+	err = m.each(func(t *target) error {
+		columns, err := t.declarations(tx.ctx, tx.tx)
+		for _, c := range columns {
+			text += fmt.Sprint(" ", c.number)
+		}
+		return err
+	})
 	return text, err
 }
 
@@ -191,7 +202,7 @@ func (m *mirror) sameFiles(tx transaction) error {
 	if err != nil || now == m.ledger.Files {
 		return err
 	}
-	return misfit("it was emptied, rewritten or replaced")
+	return misfit("it was emptied, rewritten or replaced, or one of its columns was")
 }
 
 // Due implements sink.Healer.

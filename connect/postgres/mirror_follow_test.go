@@ -164,6 +164,16 @@ func TestMirrorFollowsMigrations(t *testing.T) {
 			j.equals("TABLE m", "SELECT v FROM t")
 		})
 	}
+	apart(t, pg, "a column of the target is made anew", cells("text", "text"), func(w *world) {
+		j := w.start(copied[cell[string]](w))
+		j.mirrored()
+		w.exec("ALTER TABLE m RENAME v TO old; ALTER TABLE m ADD v text")
+		j.mirrored()
+		j.stop()
+		w.exec("ALTER TABLE m DROP v; ALTER TABLE m ADD v text")
+		w.start(copied[cell[string]](w)).mirrored()
+		w.lost("")
+	})
 	apart(t, pg, "the stage is dropped", cells("text", "varchar(3)"), func(w *world) {
 		j := w.start(copied[cell[string]](w))
 		j.mirrored()

@@ -37,6 +37,7 @@ type declaration struct {
 	declared string // "": there is no such column
 	notNull  bool
 	always   bool // it is GENERATED ALWAYS AS IDENTITY, so no UPDATE can set it
+	number   int  // a column that is dropped and added again gets another
 }
 
 // ties are what else a mirror knows of its table. They are read again when they matter.
@@ -153,12 +154,12 @@ func (t *target) probe() string {
 func (t *target) keyless() bool { return len(t.of.Key) == 0 }
 
 func (t *target) declarations(ctx context.Context, q querier) ([]declaration, error) {
-	const query = "SELECT attname::text, format_type(atttypid, atttypmod), attnotnull, attidentity = 'a' " +
+	const query = "SELECT attname::text, format_type(atttypid, atttypmod), attnotnull, attidentity = 'a', attnum " +
 		"FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0"
 	all := make([]declaration, len(t.of.Columns))
 	var name string
 	var one declaration
-	places := []any{&name, &one.declared, &one.notNull, &one.always}
+	places := []any{&name, &one.declared, &one.notNull, &one.always, &one.number}
 	err := t.db.each(ctx, q, query, []any{table(t.of.Table)}, places, func() {
 		i := t.of.column(name)
 		if i >= 0 {
@@ -178,6 +179,7 @@ func (t *target) sameTypes(tx transaction) error {
 		return err
 	}
 	for i, column := range now {
+		column.number = t.columns[i].number // sameFiles compares it
 		if column != t.columns[i] && column.declared != "" {
 			return fmt.Errorf("column %q %w", t.of.Columns[i].Name, errAltered)
 		}
