@@ -99,6 +99,7 @@ func TestFollowMigrationsThatOnlyLookHarmless(t *testing.T) {
 
 // Each migration is taken back before the job starts again, so only the log shows it.
 func TestFollowMigrationsThatWereTakenBack(t *testing.T) {
+	suite.System(t)
 	pg := startShared(t, pgtest.StartLogical)
 	const (
 		full    = "ALTER TABLE t REPLICA IDENTITY FULL;"

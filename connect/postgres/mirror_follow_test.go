@@ -36,7 +36,6 @@ func apart(t *testing.T, pg *pgtest.Server, name, schema string, test func(*worl
 
 // startShared starts a server for several tests.
 func startShared(t *testing.T, start func(testing.TB, ...string) *pgtest.Server) *pgtest.Server {
-	suite.System(t)
 	t.Parallel()
 	return start(t, "max_replication_slots=30", "max_wal_senders=30", "max_connections=150")
 }
@@ -106,6 +105,7 @@ func copied[T any](w *world) func(*postgres.Database) {
 }
 
 func TestMirrorFollowsMigrations(t *testing.T) {
+	suite.System(t)
 	pg := startShared(t, pgtest.StartLogical)
 	apart(t, pg, "a refused row is corrected", cells("text", "varchar(3)"), func(w *world) {
 		j := w.start(copied[cell[string]](w))
@@ -212,6 +212,7 @@ func TestMirrorFollowsMigrations(t *testing.T) {
 
 // The mirror asks for all rows, and the job has none to give: their type has changed, and the new ones are not ready.
 func TestMirrorWaitsForAWholeResult(t *testing.T) {
+	suite.System(t)
 	pg := startShared(t, pgtest.StartLogical)
 	doubting := func(w *world) {
 		j := w.start(copied[cell[string]](w))
@@ -259,6 +260,7 @@ func TestMirrorWaitsForAWholeResult(t *testing.T) {
 
 // The mirror is down when its program is replaced, so the savepoint has writes of the old type in flight.
 func TestMirrorDeployWithWritesInFlight(t *testing.T) {
+	suite.System(t)
 	pg := startShared(t, pgtest.StartLogical)
 	type in = cell[int64]
 	type wider struct {

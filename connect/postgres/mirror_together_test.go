@@ -149,6 +149,7 @@ func TestMirrorsTogetherAgreeUnderKills(t *testing.T) {
 }
 
 func TestMirrorsTogether(t *testing.T) {
+	suite.System(t)
 	pg := startShared(t, pgtest.StartNewest)
 	start := func(w *world, n int) *job { return w.start(together(postgres.Config{Open: w.open}, n)) }
 	apart(t, pg, "a cascade takes no row that stays", shop("ON DELETE CASCADE"), func(w *world) {
