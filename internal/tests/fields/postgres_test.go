@@ -56,7 +56,6 @@ type server struct {
 }
 
 func newServer(t *testing.T) *server {
-	suite.System(t)
 	t.Parallel()
 	s := &server{t: t, dsn: pgtest.StartLogical(t, "timezone=UTC").DSN()}
 	s.db = must.Get(s.open())
@@ -117,6 +116,7 @@ func (s *server) run(top *stream.Topology, done func() bool) error {
 }
 
 func TestEachTypeInPostgreSQL(t *testing.T) {
+	suite.System(t)
 	s := newServer(t)
 	writing, reading := stream.New("write"), stream.New("read")
 	db := s.follow(reading)
@@ -163,6 +163,7 @@ func TestEachTypeInPostgreSQL(t *testing.T) {
 
 // A mirror finds its columns in any spelling, and a document passes through a table's state with all its digits.
 func TestCopyOfTable(t *testing.T) {
+	suite.System(t)
 	type tagging struct {
 		UserIDs string
 		TagIDs  []int64
