@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/askback/askback/internal/operator"
@@ -33,6 +34,10 @@ func (c *compiler) tieStreams() {
 			return !other.table.Tied && other.rounds.current() == n.rounds.current()
 		})
 		feed := n.sharedFeed()
+		if present {
+			c.warn(n, "after a stop its values may meet later rows than those of their commit, since another Enrich "+
+				"waits for source %q to catch up. Give that one a source of its own", feed.sourceOfFeed().name)
+		}
 		if !feed.table.Feed.Tied {
 			feed.table.Feed.Tied = true
 			feed.sourceOfFeed().from.(operator.Tier).Tie(present)
@@ -67,7 +72,9 @@ func (c *compiler) untied(n, feed *node) string {
 	reader, edges := c.of[feed.sourceOfFeed()], n.ports[0].edges
 	switch {
 	case len(n.rounds.current().feeds) > 1:
-		return "the table shares its rounds with other sources. Join their tables by an Enrich of their own"
+		others := slices.DeleteFunc(slices.Clone(n.rounds.current().feeds), func(f *node) bool { return f == feed })
+		return fmt.Sprintf("some step joins a table of that source to one that comes from %q, so they share their rounds. "+
+			"Read the stream and its table by a second source, whose tables meet no others", others[0].sourceOfFeed().name)
 	case len(edges) > 1 || c.of[edges[0].from.node] != reader || c.of[feed] != reader:
 		return "the stream passes other tasks first. Put only Map, Filter and FlatMap before this step"
 	case reader.assigns():

@@ -40,6 +40,8 @@ type till struct {
 	mu    sync.Mutex
 	seen  map[int64]bool
 	wrong []string
+
+	query func(table.Table[buyer]) table.Table[buyer] // makes the table of Enrich; it may be nil
 }
 
 func (t *till) declare(db *postgres.Database) {
@@ -47,7 +49,11 @@ func (t *till) declare(db *postgres.Database) {
 	isRow := func(c bought) bool { return c.Op != postgres.Truncate }
 	rows := stream.Filter(postgres.Changes[purchase](db, "purchases"), "rows", isRow)
 	buyerOf, id := func(c bought) int64 { return c.New.Buyer }, func(b buyer) int64 { return b.ID }
-	named := table.Enrich(rows, postgres.Table[buyer](db, "buyers").Parallel(2), buyerOf, id).Left("named").Parallel(2)
+	buyers := postgres.Table[buyer](db, "buyers").Parallel(2)
+	if t.query != nil {
+		buyers = t.query(buyers)
+	}
+	named := table.Enrich(rows, buyers, buyerOf, id).Left("named").Parallel(2)
 	stream.ForEach(named, "out", func(_ context.Context, p table.Pair[bought, buyer]) error {
 		t.mu.Lock()
 		defer t.mu.Unlock()
@@ -116,4 +122,64 @@ func TestStreamMeetsTableInCommitOrder(t *testing.T) {
 	if strings.Contains(w.said.String(), "may miss a row") {
 		t.Errorf("the job warns: %s", &w.said)
 	}
+}
+
+// rename commits the purchases from first to last, each with a new name of their buyer.
+func (w *world) rename(first, last int) {
+	for n := first; n <= last; n++ {
+		w.exec(fmt.Sprintf("UPDATE buyers SET name = 'n%d' WHERE id = 0; INSERT INTO purchases VALUES (%[1]d, 0, 'n%[1]d')", n))
+	}
+}
+
+// Each run but the last is killed while its query is stuck, so the next one finds rounds and values in flight.
+func TestValuesInFlightMeetTheirOwnRounds(t *testing.T) {
+	suite.System(t)
+	w, out := newWorld(t, purchases), &till{seen: map[int64]bool{}}
+	start := func(stuckAt string) (j *job, isStuck *atomic.Bool, free func()) {
+		ctx, free := context.WithCancel(t.Context())
+		isStuck = new(atomic.Bool)
+		out.query = func(buyers table.Table[buyer]) table.Table[buyer] {
+			id := func(b buyer) int64 { return b.ID }
+			slow := table.Filter(table.Distinct(buyers, "distinct"), "slow", func(b buyer) bool {
+				if b.Name == stuckAt {
+					isStuck.Store(true)
+					<-ctx.Done()
+				}
+				return true
+			})
+			return table.Join(buyers, slow, id, id).Semi("known")
+		}
+		return w.start(out.declare), isStuck, free
+	}
+	j, _, _ := start("")
+	out.has(j, 1)
+	j.kill()
+	for run := range 3 {
+		j, isStuck, free := start(fmt.Sprint("n", 100*run+10))
+		w.rename(100*run+1, 100*run+100)
+		j.until(func() string { return differs(fmt.Sprint(isStuck.Load()), "true") })
+		j.cancel()
+		free()
+		j.kill()
+	}
+	j, _, _ = start("")
+	out.has(j, 301)
+	if strings.Contains(w.said.String(), "later state") {
+		t.Errorf("the job warns: %s", &w.said)
+	}
+}
+
+func TestValuesThatMeetALaterRoundAreToldOf(t *testing.T) {
+	suite.System(t)
+	w := newWorld(t, purchases+"; ALTER TABLE buyers ALTER name DROP NOT NULL")
+	out := &till{seen: map[int64]bool{}}
+	j := w.start(out.declare)
+	out.has(j, 1)
+	w.exec("INSERT INTO buyers VALUES (1, NULL)")
+	w.rename(1, 3)
+	w.exec("DELETE FROM buyers WHERE id = 1")
+	j.says("values have met a later state of their table")
+	j.stop()
+	w.exec("ALTER TABLE buyers ALTER name TYPE varchar(20) USING name || ''")
+	w.start(out.declare).says("Enrich joins the values until then to the tables as they are after the copy")
 }

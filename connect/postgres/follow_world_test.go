@@ -84,6 +84,7 @@ func (s *said) String() string {
 
 // A job is a run beside the test.
 type job struct {
+	cancel func() // kills it, and does not wait
 	*world
 	drain func()
 	kill  func()
@@ -100,7 +101,7 @@ func (w *world) startAll(declare func(*stream.Topology, *postgres.Database), opt
 	declare(top, postgres.Follow(top, "db", w.config))
 	ctx, cancel := context.WithCancel(context.Background())
 	j := &job{world: w, drain: sync.OnceFunc(func() { close(drain) }), done: make(chan struct{})}
-	j.kill = func() { cancel(); <-j.done }
+	j.cancel, j.kill = cancel, func() { cancel(); <-j.done }
 	options = append(options, askback.WithDrain(drain, time.Minute), askback.WithSnapshotEvery(200*time.Millisecond),
 		askback.WithLogger(slog.New(slog.NewTextHandler(&w.said, &slog.HandlerOptions{Level: slog.LevelWarn}))))
 	if w.dir != "" {

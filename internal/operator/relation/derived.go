@@ -89,6 +89,9 @@ const (
 	keyBroken = "broken"
 )
 
+// noDeploy is that of a generation which an earlier run has begun.
+const noDeploy = 1<<63 - 1
+
 // The sizes of the nodes of bags. Most held ones are gone before a snapshot would store them.
 const heldNode, storedNode = 2048, 768
 
@@ -133,10 +136,8 @@ func (d *derived) advance(now, newest int64) {
 	}
 	first := gen != number(d.kept, keyGeneration, noGeneration)
 	if first {
-		d.kept.Put(keyGeneration, gen)
-		d.kept.Put(keyDeploy, int64(d.deployOf(now)))
-		d.kept.Delete(keyBroken)
-		d.forgetFaults()
+		d.finishEarlier(now)
+		d.begin(gen, d.deployOf(now))
 	}
 	for round := d.held.first(now); round != 0 && !d.x.Failed(); round = d.held.first(now) {
 		if d.waits && !first && !ended && d.redeployed() { // the next generation has the result of these rounds
@@ -159,6 +160,39 @@ func (d *derived) advance(now, newest int64) {
 	if ended && d.stale() {
 		d.x.Fail(bolt.Permanent(fmt.Errorf("step %q: its input has ended with a bad row: %w", d.name, d.held.faults.first(keptFaults))))
 	}
+}
+
+// begin makes a generation the present one.
+func (d *derived) begin(gen int64, deploy uint64) {
+	d.kept.Put(keyGeneration, gen)
+	d.kept.Put(keyDeploy, int64(deploy))
+	d.kept.Delete(keyBroken)
+	d.forgetFaults()
+}
+
+// finishEarlier applies the rounds of the generations before that of a watermark. Outputs pass over
+// their results, but a tied stream may have values that wait for them.
+func (d *derived) finishEarlier(now int64) {
+	if d.ends || !d.x.Rules().EnrichWaits() {
+		return
+	}
+	d.kept.Put(keyDeploy, noDeploy)
+	for round := d.held.first(now); round != 0 && !d.x.Failed(); round = d.held.first(now) {
+		if generation(round) == generation(now) {
+			return
+		}
+		d.takeRound(round, func(int64) uint64 { return noDeploy })
+	}
+}
+
+// takeRound applies the first round that is held, under its own generation.
+func (d *derived) takeRound(round int64, deployOf func(round int64) uint64) {
+	first := generation(round) != number(d.kept, keyGeneration, noGeneration)
+	if first {
+		d.begin(generation(round), deployOf(round))
+	}
+	d.apply(round, first)
+	d.held.drop(round)
 }
 
 // deployOf returns the deploy that the generation of a round counts for.
@@ -189,6 +223,9 @@ func (d *derived) apply(round int64, first bool) {
 	case err == nil || d.x.Failed():
 	case d.redeployed():
 		d.kept.Put(keyBroken, 1)
+		if d.out != nil && d.x.IsRead(0) && d.x.Rules().EnrichWaits() { // no Enrich may use the rest of this generation
+			d.fault(newFault(err, d.name), 1, round)
+		}
 	default:
 		d.x.Fail(bolt.Permanent(fmt.Errorf("step %q: %w", d.name, err)))
 	}

@@ -38,6 +38,7 @@ type enriching struct {
 	deploy  int64 // of the running program. It is no determinant, so it only calls for a greeting
 	greeted bool  // the state has that deploy
 	ready   bool  // what isReady has found; it is asked again while this is false
+	applied int64 // the last round of this incarnation; it only calls for a warning
 
 	row, pair operator.Ref
 	next      func(operator.Ref)
@@ -91,6 +92,7 @@ func (s *enriching) open(ctx bolt.Context) error {
 }
 
 func (s *enriching) apply(c *changes, first bool) error {
+	s.applied = c.round
 	if first {
 		s.bags.Reset()
 	}
@@ -139,6 +141,9 @@ func (s *enriching) isReady() bool {
 	kept := s.table.kept
 	computed := number(kept, keyDeploy, 0)
 	current := number(kept, keyStarted, computed) == computed || s.least() == timeline.End
+	if s.Tied { // the order of the rounds tells which generation a value meets
+		current = number(kept, keyBroken, 0) == 0
+	}
 	s.ready = s.table.loaded() && !s.table.stale() && current
 	return s.ready
 }
@@ -189,8 +194,9 @@ func (s *enriching) mark(port, channel int, at int64) {
 	switch {
 	case port == tablePort:
 		kept.Put(s.marks[channel], at)
-		if at != timeline.End && at > number(kept, keyMark, timeline.Min) {
+		if last := number(kept, keyMark, timeline.Min); at != timeline.End && at > last {
 			kept.Put(keyMark, at)
+			s.noteGeneration(last, at)
 		}
 	case s.Tied:
 		s.endTurn(at)

@@ -58,11 +58,16 @@ func (h *held) take(v operator.Ref) {
 }
 
 func (h *held) takeFault(it *Item) {
-	stamp := h.stamp(-it.Round)
+	h.list(-it.Round)
+	h.faults.add(h.stamp(-it.Round), it.Key, it.Data, it.N)
+}
+
+// list makes a round one of those that are held, even if it gets no item.
+func (h *held) list(round int64) {
+	stamp := h.stamp(round)
 	if h.bags.Weight(nil, stamp) == 0 {
 		h.bags.Add(nil, stamp, 1)
 	}
-	h.faults.add(stamp, it.Key, it.Data, it.N)
 }
 
 func appendKey(dst, key []byte) []byte {

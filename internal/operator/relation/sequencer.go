@@ -95,7 +95,7 @@ func (s *sequencer) take(feed int, v operator.Ref) {
 	r := operator.As[Record](v)
 	if r.Op == opCommit {
 		s.Within[feed] = false
-		if s.feeds[feed].Tied && s.x.Rules().EnrichWaits() && r.Round > max(s.Last, s.Open) { // a stream waits for it
+		if s.tied() && r.Round > max(s.Last, s.Open) { // a stream waits for it
 			s.Open = s.stamp(r.Round, generation(s.Last))
 		}
 		s.close(feed, r.Key)
@@ -117,6 +117,9 @@ func (s *sequencer) take(feed int, v operator.Ref) {
 		s.close(-1, nil)
 	}
 }
+
+// tied reports whether a stream meets the tables in commit order. Then there is one feed.
+func (s *sequencer) tied() bool { return s.feeds[0].Tied && s.x.Rules().EnrichWaits() }
 
 // stamp returns one after all earlier ones: that of a time, or of the present if it is 0.
 func (s *sequencer) stamp(at, gen int64) int64 {
@@ -153,7 +156,12 @@ func (s *sequencer) mark(feed, _ int, at int64) {
 // the deploy that has made the commit, if it is known.
 func (s *sequencer) close(by int, signed []byte) {
 	deploy := s.x.Deploy()
-	if made, size := binary.Uvarint(signed); size > 0 && made != deploy {
+	made, size := binary.Uvarint(signed)
+	earlier := size > 0 && made != deploy
+	switch {
+	case s.tied() && !s.Stale && (earlier || by < 0): // the values in flight need their rounds one by one
+		deploy = s.Deploy
+	case earlier:
 		s.Within[by] = true
 	}
 	if deploy != s.Deploy {

@@ -39,6 +39,14 @@ func (s *enriching) endTurn(at int64) {
 	}
 }
 
+// noteGeneration takes the newest watermark of the table. A generation that begins without rows must
+// still empty the table, and in its turn.
+func (s *enriching) noteGeneration(last, at int64) {
+	if s.Tied && (last == timeline.Min || generation(last) != generation(at)) {
+		s.table.held.list(at)
+	}
+}
+
 // takeTurns applies rounds and joins values in their order, as far as both inputs have come.
 func (s *enriching) takeTurns() {
 	kept, bags, least := s.table.kept, s.table.held.bags, s.least()
@@ -53,40 +61,34 @@ func (s *enriching) takeTurns() {
 		copy(stamp[:], turn.Item)
 		at, n := int64(binary.BigEndian.Uint64(stamp[:])), turn.Weight
 		s.advanceFor(at, least)
-		if !s.isReady() { // the round that makes the table ready is a later one
-			s.advanceUntilReady(least)
-		}
 		if least < at || !s.release(int(n)) {
 			return
+		}
+		if at != timeline.End && s.applied > lastStampOf(at) {
+			s.x.Warn("values have met a later state of their table than that of their commit: " +
+				"the table had a bad row then, or the job was changed without a drain")
 		}
 		bags.Add(turns, stamp[:], -n)
 		*kept.Entry(keyInTurns) -= n
 	}
 }
 
-// advanceFor applies the rounds up to that of a watermark of the stream. The first round of a
-// generation is stamped a microsecond later, and is never kept waiting: nothing else tells that it is whole.
+// lastStampOf returns the last stamp that the round of a turn can have. The first round of a
+// generation is stamped a microsecond after its turn.
+func lastStampOf(turn int64) int64 { return turn + 2*generations - 1 }
+
+// advanceFor applies the rounds up to that of a watermark of the stream, and further ones until the table is ready.
 func (s *enriching) advanceFor(turn, least int64) {
-	newest := number(s.table.kept, keyMark, timeline.Min)
-	gen := number(s.table.kept, keyGeneration, noGeneration)
-	if turn == timeline.End || least == timeline.Min || generation(newest) != gen {
+	if turn == timeline.End {
 		s.advance(least)
 		return
 	}
-	if least != timeline.End && generation(least) != gen {
-		return
-	}
-	s.advance(min(least, turn+generations+gen))
-}
-
-// advanceUntilReady applies one round after the other while the table has a bad row.
-func (s *enriching) advanceUntilReady(least int64) {
-	for last := int64(0); s.table.stale() && !s.x.Failed(); {
-		round := s.table.held.first(least)
-		if round == 0 || round == last {
+	held := &s.table.held
+	for round := held.first(least); round != 0 && !s.x.Failed(); round = held.first(least) {
+		if round > lastStampOf(turn) && s.isReady() {
 			return
 		}
-		last = round
-		s.advanceFor(round-generation(round)-generations, least)
+		s.table.takeRound(round, s.table.deployOf)
+		s.ready = false
 	}
 }

@@ -3,6 +3,7 @@ package follow
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -245,7 +246,7 @@ func (r *reader) compare(ctx context.Context) error {
 		case t.Stream:
 			return gapf("table %s was replaced, or its publication was altered, so the log may lack changes for step %q", t.Name, t.Step)
 		default:
-			warn(ctx, "table %s is copied again: its columns, its partitions, its publication or the type %v have changed", t.Name, t.Type)
+			r.warnOfCopy(ctx, t, fmt.Sprintf("its columns, its partitions, its publication or the type %v have changed", t.Type))
 		}
 		if t.Stream && r.NoCopy {
 			m.Stage = copied
@@ -263,7 +264,7 @@ func (r *reader) compare(ctx context.Context) error {
 
 // copyAgain gives up the rows of a table.
 func (r *reader) copyAgain(ctx context.Context, t *source, why string) {
-	warn(ctx, "table %s is copied again: %s", t.Name, why)
+	r.warnOfCopy(ctx, t, why)
 	r.edit().Marks[t.index].Stage = due
 	r.hangUp()
 }

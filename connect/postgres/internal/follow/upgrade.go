@@ -73,7 +73,7 @@ func (r *reader) followUpgrade(ctx context.Context, s slot, u upgrade) error {
 		case t.Stream:
 			p.Marks[i].Shape = t.mark().Shape
 		default:
-			warn(ctx, "table %s is copied again: %s", t.Name, why)
+			r.warnOfCopy(ctx, t, why)
 			p.Marks[i].Stage = due
 		}
 	}
