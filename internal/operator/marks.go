@@ -88,3 +88,6 @@ func (h Host) Shared() *sync.Map { return contract.TaskOf(h.x.task).Shared() }
 
 // Record is that of contract.Task.
 func (h Host) Record(fresh uint64) uint64 { return contract.TaskOf(h.x.task).Record(fresh) }
+
+// WarnHere is that of contract.Task.
+func (h Host) WarnHere(text string) { contract.TaskOf(h.x.task).WarnHere(h.step.Name, text) }

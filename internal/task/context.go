@@ -138,4 +138,6 @@ func (x *taskContext) Warn(step, text string) {
 	}
 }
 
+func (x *taskContext) WarnHere(step, text string) { x.warn(step, text) }
+
 func systemRand() uint64 { return rand.Uint64() }

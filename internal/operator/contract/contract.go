@@ -28,6 +28,8 @@ type Task interface {
 	Record(fresh uint64) uint64
 	// Shared returns memory that all tasks of a local run share; else nil. What a task reads there needs Record.
 	Shared() *sync.Map
+	// WarnHere warns of what may concern this task alone. Of gather.Warn only an operator's first task is heard.
+	WarnHere(step, text string)
 	// BadRows shows that n rows keep a result from changing, and why one does. 0 ends that. Any goroutine may call it.
 	BadRows(n int, first error)
 	// Steer is called in Prepare, for the edge from one of the task's streams to an operator.
@@ -51,6 +53,7 @@ func (NoTask) Adopted(string) bool                  { return false }
 func (NoTask) Deploy() uint64                       { return 0 }
 func (NoTask) Record(fresh uint64) uint64           { return fresh }
 func (NoTask) Shared() *sync.Map                    { return nil }
+func (NoTask) WarnHere(string, string)              {}
 func (NoTask) BadRows(int, error)                   {}
 func (NoTask) LargeState() int                      { return 0 }
 func (NoTask) EventTime() eventtime.Moment          { return eventtime.None }

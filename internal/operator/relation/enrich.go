@@ -39,6 +39,7 @@ type enriching struct {
 	greeted bool  // the state has that deploy
 	ready   bool  // what isReady has found; it is asked again while this is false
 	applied int64 // the last round of this incarnation; it only calls for a warning
+	late    bool  // the last turn has met a later round
 
 	row, pair operator.Ref
 	next      func(operator.Ref)

@@ -64,13 +64,19 @@ func (s *enriching) takeTurns() {
 		if least < at || !s.release(int(n)) {
 			return
 		}
-		if at != timeline.End && s.applied > lastStampOf(at) {
-			s.x.Warn("values have met a later state of their table than that of their commit: " +
-				"the table had a bad row then, or the job was changed without a drain")
-		}
+		s.noteLate(at != timeline.End && s.applied > lastStampOf(at))
 		bags.Add(turns, stamp[:], -n)
 		*kept.Entry(keyInTurns) -= n
 	}
+}
+
+// noteLate warns at the first of several turns that have met a later round than their own.
+func (s *enriching) noteLate(late bool) {
+	if late && !s.late {
+		s.x.WarnHere("values have met a later state of their table than that of their commit: " +
+			"the table had a bad row then, or the job was changed without a drain")
+	}
+	s.late = late
 }
 
 // lastStampOf returns the last stamp that the round of a turn can have. The first round of a

@@ -43,8 +43,8 @@ func (r *reader) renew(ctx context.Context, err error) error {
 	}
 	if r.streams() {
 		return refuse("%v. To go on, set FollowConfig.Slot to a new name: the job keeps its state and copies its "+
-			"tables again, and streams of changes miss what lies between. If no other job reads the old slot, "+
-			"remove it: %s", lost, dropSQL(r.at.Plan.Slot))
+			"tables again, and streams of changes miss what lies between. Without NoCopy they get all rows again. "+
+			"If no other job reads the old slot, remove it: %s", lost, dropSQL(r.at.Plan.Slot))
 	}
 	warn(ctx, "%v: all tables are copied again", lost)
 	r.hangUp()

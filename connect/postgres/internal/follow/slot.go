@@ -34,7 +34,10 @@ func (s session) slot(ctx context.Context, name string) (found slot, err error) 
 	return found, err
 }
 
-func dropSQL(slot string) string { return "SELECT pg_drop_replication_slot('" + slot + "')" }
+// dropSQL returns a statement that drops a slot, if it is there.
+func dropSQL(slot string) string {
+	return fmt.Sprintf("SELECT pg_drop_replication_slot('%s') FROM pg_replication_slots WHERE slot_name = '%[1]s'", slot)
+}
 
 var notInSlotName = regexp.MustCompile(`[^a-z0-9_]`)
 
