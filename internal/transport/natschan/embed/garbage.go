@@ -10,12 +10,9 @@ import (
 	"github.com/askback/askback/internal/base/capacity"
 )
 
-// The server makes three bytes of garbage for each that it stores. Beside large state in memory, the collector would
-// let that grow as large as the state. So while blocks stream through the server, a collection begins at half of that.
-const largeHeap = 1 << 30
-
-// Beside state on disk the heap is mostly blocks, which have no pointers. A collection is cheap then, and begins
-// at a quarter of the heap, but not below this.
+// The server makes three bytes of garbage for each that it stores, and the collector would let that grow as large as
+// the state. So while blocks stream through the server, a collection begins at half of what it must scan. Beside state
+// on disk that is little, since blocks have no pointers. Then it begins at a quarter of the heap, but not below this.
 const leastGarbage = 48 << 20
 
 // A purge loads many blocks under a lock, and none is evicted meanwhile. So the heap is watched for a while longer.
@@ -51,6 +48,6 @@ type heap struct{ live, all, gogc, limit, scanned uint64 }
 // littered reports whether a collection is due. None is if the program has tuned the collector;
 // the limit that follows from a container's is no tuning.
 func (h heap) littered() bool {
-	return h.gogc == 100 && (h.limit == math.MaxInt64 || h.limit == uint64(capacity.Bound())) && (h.live >= largeHeap && h.all > h.live+h.live/2 ||
-		h.all > h.live+max(leastGarbage, h.live/4, h.scanned))
+	untuned := h.gogc == 100 && (h.limit == math.MaxInt64 || h.limit == uint64(capacity.Bound()))
+	return untuned && h.all > h.live+max(leastGarbage, h.live/4, h.scanned/2)
 }
