@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -60,7 +61,7 @@ func TestTablesUnderPgbench(t *testing.T) {
 	b.lookAround()
 
 	stop = b.pgbench()
-	b.must("rollback", "bank", "--drop-state", "pgbench_history")
+	b.must("rollback", "bank")
 	b.awaitCommits(1)
 	b.move(1)
 	b.awaitCommits(1)
@@ -295,5 +296,8 @@ func (b *bank) lookAround() {
 	b.awaitAnswer(`"Cents":`+b.text("SELECT cents FROM totals WHERE region = 1"), "state", "bank", "regions", "1")
 	b.awaitAnswer(`rows   1    {"Region":1,`, "state", "bank", "out-totals-rows")
 	b.awaitAnswer("follow from its base tables", "state", "bank", "richest")
-	b.awaitAnswer("--drop-state pgbench_history", "upgrade", b.program(1, "bank", "--dry-run")...)
+	moves := b.awaitAnswer("pgbench_history", "upgrade", b.program(1, "bank", "--dry-run")...)
+	if !regexp.MustCompile(`dropped +pgbench_history`).MatchString(moves) {
+		b.t.Errorf("the rows of a removed table are not dropped:\n%s", moves)
+	}
 }
