@@ -15,8 +15,8 @@ import (
 func TestBenchTables(t *testing.T) {
 	suite.System(t)
 	r := benchTables(t, "--peers none --kills 5 --rate 50 --duration 1s --transaction 5000")
-	if len(r.Rows) != 22 || r.Rows[0].Reached != "must" || r.Figures["kills-large"][0] < 5 {
-		t.Errorf("want 22 rows, no wrong commit, and a large one before each kill: %+v", r)
+	if len(r.Rows) != 25 || r.Rows[0].Reached != "must" || r.Figures["kills-large"][0] < 5 {
+		t.Errorf("want 25 rows, no wrong commit, and a large one before each kill: %+v", r)
 	}
 }
 

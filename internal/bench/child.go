@@ -92,6 +92,7 @@ type job struct {
 	Standby       bool
 	Batch         int  // of the mirror; 0: the default
 	Wide          bool // the mirror has a join of orders with five columns
+	Grouped       bool // with Wide: it has the sum of each region
 	Load          *costLoad
 	Profile       string // the file for a CPU profile of the whole run; "": none
 

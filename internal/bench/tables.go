@@ -80,7 +80,8 @@ The exit status is 1 if a measurement failed or a result was wrong.`,
 	fl.StringSliceVar(&o.Only, "only", nil, "the groups to measure: "+strings.Join(tableGroups, ", ")+" (default: all)")
 	fl.StringSliceVar(&o.Peers, "peers", []string{"flink"}, `the peer of group rate, or "none"`)
 	fl.IntVar(&o.Repeat, "repeat", 1, "how many rounds to make")
-	fl.IntVar(&o.Rows, "rows", 100_000, "rows at the start, in all groups but memory; cost and restart take 10 times as many")
+	fl.IntVar(&o.Rows, "rows", 100_000,
+		"rows at the start, in all groups but memory; cost and restart take 10 times as many")
 	fl.IntVar(&o.Changes, "changes", 300_000, "changes that are timed in the groups rate and cost")
 	fl.IntVar(&o.Kills, "kills", 30, "kills of group kills; every fifth is of the process")
 	fl.IntVar(&o.Rate, "rate", 1000, "transactions a second of group latency")
@@ -125,7 +126,8 @@ func (s *tablesSuite) measure(r *runner) error {
 			add("cost-"+q+"-group", func(t tablesTrial) { t.cost(q, o.Rows, costGroups/10) })
 		}
 		add("memory", tablesTrial.memory)
-		add("restart", tablesTrial.restart)
+		add("restart-grouped", func(t tablesTrial) { t.restart(true) })
+		add("restart-whole", func(t tablesTrial) { t.restart(false) })
 		return all
 	})
 }
@@ -152,11 +154,14 @@ func (r *Tables) scores() []score {
 	}
 	peak := fmt.Sprintf("peak memory, a transaction of %s rows", report.Count(float64(o.Transaction)))
 	load := fmt.Sprintf("the first load of %s rows", report.Count(float64(10*o.Rows)))
-	targets = append(targets,
-		target{what: peak, unit: "MiB", must: 600, goal: 300, needs: []string{"memory"}},
-		target{what: "peak memory, " + load, unit: "MiB", must: 950, goal: 380, needs: []string{"restart-memory"}},
-		target{what: "CPU of " + load, unit: "ms", needs: []string{"restart-load"}},
-		target{what: "CPU of a restart ÷ that", unit: "×", must: 0.15, goal: 0.03, needs: []string{"restart", "restart-load"}})
+	targets = append(targets, target{what: peak, unit: "MiB", must: 600, goal: 300, needs: []string{"memory"}})
+	for _, how := range []string{"grouped", "whole"} {
+		of, cpu := "restart-"+how, "restart-"+how+"-load"
+		targets = append(targets,
+			target{what: how + ": peak memory, " + load, unit: "MiB", must: 950, goal: 380, needs: []string{of + "-memory"}},
+			target{what: how + ": CPU of that load", unit: "ms", needs: []string{cpu}},
+			target{what: how + ": CPU of a restart ÷ that", unit: "×", must: 0.15, goal: 0.03, needs: []string{of, cpu}})
+	}
 	return byRound(r.Figures).scores(targets)
 }
 

@@ -38,7 +38,7 @@ func (j job) mirror() topology.Topology {
 	db := postgres.Follow(t, "shop", postgres.FollowConfig{DSN: func() (string, error) { return j.Server, nil }})
 	to := postgres.Config{Open: func() (*sql.DB, error) { return sql.Open("pgx", j.Server) }, Batch: j.Batch}
 	if j.Wide {
-		mirrorSales(db, to, j.Parallel)
+		j.mirrorSales(db, to)
 		return t
 	}
 	sums := totals(postgres.Table[order](db, "orders").Parallel(j.Parallel), postgres.Table[shop](db, "shops"))

@@ -30,24 +30,47 @@ type placedOrder struct {
 	Placed            time.Time
 }
 
-// mirrorSales declares the job of the group restart. Its result is as large as its input.
-func mirrorSales(db *postgres.Database, to postgres.Config, parallel int) {
-	orders, shops := postgres.Table[wideOrder](db, "orders").Parallel(parallel), postgres.Table[shop](db, "shops")
+// mirrorSales declares the job of the group restart. Unless it is grouped, its result is as large as its input.
+func (j job) mirrorSales(db *postgres.Database, to postgres.Config) {
+	orders, shops := postgres.Table[wideOrder](db, "orders").Parallel(j.Parallel), postgres.Table[shop](db, "shops")
 	shopOf, id := func(o wideOrder) int64 { return o.Shop }, func(s shop) int64 { return s.ID }
 	pairs := table.Join(orders, shops, shopOf, id).Inner("pairs")
 	sales := table.Map(pairs, "sales", func(p table.Pair[wideOrder, shop]) placedOrder {
 		return placedOrder{p.Left.ID, p.Right.Region, p.Left.Cents, p.Left.Status, p.Left.Placed}
 	})
+	if j.Grouped {
+		cents := table.Sum(func(o placedOrder) int64 { return o.Cents })
+		sums := table.Group(sales, "sums", func(o placedOrder) int64 { return o.Region }, cents)
+		to.Table, to.Key = "totals", []string{"region"}
+		table.To(table.Map(sums, "totals", totalOf), "out", postgres.Mirror[total](to))
+		return
+	}
 	to.Table, to.Key = "sales", []string{"id"}
 	table.To(sales, "out", postgres.Mirror[placedOrder](to))
 }
 
-// hasSales waits until the target has the first order as it is now. It commits whole rounds.
-func (db database) hasSales() {
-	db.t.poll("the target to have the first order", 100*time.Millisecond, db.limit, func() (has bool) {
-		db.get("SELECT EXISTS (SELECT FROM sales JOIN orders USING (id, cents) WHERE id = 0)", &has)
-		return has
+// firstSale returns a condition: the target has the first order as it is now. It commits whole rounds.
+func (db database) firstSale(grouped bool) string {
+	if !grouped {
+		return "EXISTS (SELECT FROM sales JOIN orders USING (id, cents) WHERE id = 0)"
+	}
+	var cents int64
+	db.get("SELECT cents FROM query WHERE region = 0", &cents)
+	return fmt.Sprintf("EXISTS (SELECT FROM totals WHERE region = 0 AND cents = %d)", cents)
+}
+
+// loads starts the job, and returns its usage when the target is up to date and the job is idle.
+func (t tablesTrial) loads(db database, grouped bool) (c child, used usage) {
+	condition := db.firstSale(grouped)
+	c = t.launch(db, job{Wide: true, Grouped: grouped})
+	t.profiled(c, func() {
+		t.poll("the target to have the first order", 100*time.Millisecond, db.limit, func() (has bool) {
+			db.get("SELECT "+condition, &has)
+			return has
+		})
+		used = t.idle(c)
 	})
+	return c, used
 }
 
 // forgetsLog waits until the slot has passed all that is in the log now. Else a restart would wait for the server to
@@ -63,30 +86,23 @@ func (db database) forgetsLog() {
 }
 
 // restart measures the first load, and a start of the same program until a new change is in the target.
-func (t tablesTrial) restart() {
+func (t tablesTrial) restart(grouped bool) {
 	db, _ := t.shop(1)
 	db.limit += time.Duration(10*t.Rows) * time.Millisecond
 	db.do(fmt.Sprintf(widen, 10*t.Rows))
 	db.do("VACUUM ANALYZE")
-	c := t.launch(db, job{Wide: true})
-	var load usage
-	t.profiled(c, func() {
-		db.hasSales()
-		load = t.idle(c)
-	})
+	name := t.name
+	c, load := t.loads(db, grouped)
 	t.expect(load.Peak > 0, "this system does not report the memory of a process")
-	t.put("restart-memory", float64(load.Peak)/(1<<20), "MiB")
-	t.put("restart-load", ms(load.CPU), "ms")
+	t.put(name+"-memory", float64(load.Peak)/(1<<20), "MiB")
+	t.put(name+"-load", ms(load.CPU), "ms")
 
 	db.forgetsLog()
 	c.kill()
 	db.do("UPDATE orders SET cents = cents + 1 WHERE id = 0")
 	t.name += "-again"
-	c = t.launch(db, job{Wide: true})
-	t.profiled(c, func() {
-		db.hasSales()
-		t.put("restart", ms(t.idle(c).CPU), "ms")
-	})
+	_, again := t.loads(db, grouped)
+	t.put(name, ms(again.CPU), "ms")
 	db.do("INSERT INTO totals SELECT region, sum(cents) FROM sales GROUP BY region")
 	t.expect(db.digest("totals") == db.digest("query"), "the target differs from PostgreSQL's own query")
 }
