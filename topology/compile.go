@@ -166,9 +166,6 @@ func (c *compiler) compose(at Error, made any) {
 	if typed, ok := made.(meaning.Describer); ok {
 		o.typed = typed.Meaning()
 	}
-	if o.typed != nil {
-		o.hidden = o.typed.Steps
-	}
 	of, ok := made.(bolt.Composition)
 	if !ok {
 		return

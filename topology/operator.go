@@ -49,10 +49,7 @@ type Operator struct {
 	Tasks []*Task // by index of their alias
 
 	typed *meaning.Operator // of an operator of package stream; it is hashed in place of Semantics, Tick and the fields
-	hidden
 }
-
-type hidden = meaning.Hidden
 
 // TimedUnder reports whether the logs of the operator's tasks have a place for timers, under the rules r (see bolt.Task.Rules). It is for
 // the runtime. That of a typed sink which goes by message ids always has, since its tick follows from its settings.

@@ -97,7 +97,7 @@ func (r *tableReader) keepDespiteGap(ctx context.Context, t *track) (bool, error
 	return true, nil
 }
 
-// rewind goes back to the first offset of a partition. A place outside the log stays, for its cursor to report the loss.
+// rewind goes back to the first offset of a partition. A place outside the log stays: its cursor reports the loss.
 func (p *place) rewind(first, end int64) {
 	if p.Offset <= first || p.Offset > end {
 		return

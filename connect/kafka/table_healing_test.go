@@ -37,7 +37,8 @@ func TestTableHeals(t *testing.T) {
 }
 
 // changeRows returns the table of a topic of Debezium, with its rows as texts.
-func changeRows[T any](b *kafkatest.Broker, topic string, options ...kafka.TableOption) func(*stream.Topology) table.Table[string] {
+func changeRows[T any](b *kafkatest.Broker, topic string,
+	options ...kafka.TableOption) func(*stream.Topology) table.Table[string] {
 	return func(top *stream.Topology) table.Table[string] {
 		rows := kafka.Debezium(top, "rows", configOf(b), debezium.JSON[T](), topic, options...)
 		return table.Map(rows, "show", func(row T) string { return strings.ReplaceAll(fmt.Sprint(row), " ", ",") })

@@ -88,7 +88,8 @@ func TestStreamMeetsTableInCommitOrder(t *testing.T) {
 	buy := func(times int) {
 		for range times {
 			id := 1 + chance.IntN(5)
-			name := fmt.Sprintf("INSERT INTO buyers VALUES (%d, 'n%d') ON CONFLICT (id) DO UPDATE SET name = excluded.name", id, n)
+			const upsert = "INSERT INTO buyers VALUES (%d, 'n%d') ON CONFLICT (id) DO UPDATE SET name = excluded.name"
+			name := fmt.Sprintf(upsert, id, n)
 			pay := fmt.Sprintf("INSERT INTO purchases SELECT %d, id, name FROM buyers WHERE id = %d", n, id)
 			switch chance.IntN(4) {
 			case 0:
@@ -127,7 +128,8 @@ func TestStreamMeetsTableInCommitOrder(t *testing.T) {
 // rename commits the purchases from first to last, each with a new name of their buyer.
 func (w *world) rename(first, last int) {
 	for n := first; n <= last; n++ {
-		w.exec(fmt.Sprintf("UPDATE buyers SET name = 'n%d' WHERE id = 0; INSERT INTO purchases VALUES (%[1]d, 0, 'n%[1]d')", n))
+		const both = "UPDATE buyers SET name = 'n%d' WHERE id = 0; INSERT INTO purchases VALUES (%[1]d, 0, 'n%[1]d')"
+		w.exec(fmt.Sprintf(both, n))
 	}
 }
 

@@ -130,7 +130,7 @@ type counter struct {
 	shortOf    int64         // the serial at the last such count
 }
 
-// count counts the rows of each target. That takes 0.2 % of the time at most. One slow count may have waited for a lock.
+// count counts the rows of each target, in 0.2 % of the time at most. One slow count may have waited for a lock.
 func (m *mirror) count(tx transaction) (rows []int64, err error) {
 	c, began := &m.counter, time.Now()
 	err = m.each(func(t *target) error {

@@ -114,7 +114,8 @@ func (t *target) copy(tx transaction, writes []write) error {
 		writes[i].values = fmt.Sprintf("%d\x00%d\x00%s", w.serial, w.op, vals)
 	}
 	rows, values := t.unnest(writes)
-	return tx.exec(fmt.Sprintf("INSERT INTO %s SELECT %d, c0::bigint, c1::smallint, c2::text[] FROM %s", t.stage, t.id, rows), values...)
+	const insert = "INSERT INTO %s SELECT %d, c0::bigint, c1::smallint, c2::text[] FROM %s"
+	return tx.exec(fmt.Sprintf(insert, t.stage, t.id, rows), values...)
 }
 
 // unnest returns writes as a relation s of texts c0, c1 and so on, and its parameters.

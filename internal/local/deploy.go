@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"slices"
 
 	"github.com/askback/askback/internal/base/build"
 	"github.com/askback/askback/internal/stored/meaning"
+	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
 )
@@ -17,7 +17,7 @@ import (
 // A run cannot know whether its functions are those of the last one: they may depend on a file, or
 // on what the caller of Run has captured. So the number is random unless the program declares a version.
 func deployOf(plan *topology.Plan, version string) uint64 {
-	if version == "" || slices.ContainsFunc(plan.Operators, enriches) {
+	if version == "" || enriches(plan) {
 		return rand.Uint64()
 	}
 	program := build.Program()
@@ -27,9 +27,13 @@ func deployOf(plan *topology.Plan, version string) uint64 {
 	return tuple.Hash(fmt.Appendf(nil, "%s %q %q %d", program, os.Args[1:], version, plan.Version))
 }
 
-// enriches reports whether an operator joins a stream to a table. It learns that the table has
+// enriches reports whether a plan joins a stream to a table. That step learns that the table has
 // caught up after a start from the first round of a new generation.
-func enriches(o *topology.Operator) bool {
-	steps := meaning.StepsOf(o)
-	return len(steps) > 0 && steps[0].Kind == meaning.TableEnrich
+func enriches(plan *topology.Plan) bool {
+	for _, steps := range task.TableSteps(plan) {
+		if len(steps) > 0 && steps[0].Kind == meaning.TableEnrich {
+			return true
+		}
+	}
+	return false
 }

@@ -16,7 +16,7 @@ func TestWatermarksRestUntilATaskWaitsForThem(t *testing.T) {
 	rows := tables.Load(streams.From(top, "in", streams.Slice[int64](1)), "rows", func(n int64) int64 { return n })
 	tables.Changes(rows, "changes")
 	plan := must.Get(top.Builder().Build())
-	cfg := Config{Plan: plan, Task: plan.Operator("rows").Tasks[0], Demand: demand.Of(plan)}
+	cfg := Config{Plan: plan, Task: plan.Operator("rows").Tasks[0], Demand: demand.Of(plan, TableSteps(plan))}
 	cfg.applyDefaults()
 	o := newOutputs(&cfg, 1, make([]recovery.Position, len(cfg.Task.Out)))
 	emit := func(at time.Duration) {

@@ -2,6 +2,7 @@ package inventory
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -122,11 +123,12 @@ func (s *stream) read(blocks []int) error {
 		}
 	}
 	var previous uint64 // the last message that is not removed
+	var buffer bytes.Buffer
 	for _, n := range blocks {
-		block, err := os.ReadFile(s.folder.block(n))
-		if err != nil {
+		if err := readInto(&buffer, s.folder.block(n)); err != nil {
 			return err
 		}
+		block := buffer.Bytes()
 		s.staleIndex = s.staleIndex || int64(len(block)) < s.was.Blocks[n].Size || len(block) == 0 && s.was.Last == 0
 		whole := func(_ int, m message) {
 			s.follow(m)
@@ -148,6 +150,17 @@ func (s *stream) read(blocks []int) error {
 		s.checker(n).walk(block, whole, broken)
 	}
 	return nil
+}
+
+// readInto replaces the contents of a buffer by those of a file.
+func readInto(buffer *bytes.Buffer, path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	buffer.Reset()
+	_, err = buffer.ReadFrom(f)
+	return errors.Join(err, f.Close())
 }
 
 // follow notes that a whole message follows the spots so far.

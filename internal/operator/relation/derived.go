@@ -158,7 +158,8 @@ func (d *derived) advance(now, newest int64) {
 			"let that program finish", d.name)))
 	}
 	if ended && d.stale() {
-		d.x.Fail(bolt.Permanent(fmt.Errorf("step %q: its input has ended with a bad row: %w", d.name, d.held.faults.first(keptFaults))))
+		bad := d.held.faults.first(keptFaults)
+		d.x.Fail(bolt.Permanent(fmt.Errorf("step %q: its input has ended with a bad row: %w", d.name, bad)))
 	}
 }
 

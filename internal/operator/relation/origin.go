@@ -18,7 +18,7 @@ func noteOrigin(x operator.Host, o origin) {
 	}
 }
 
-// deployBehind returns the running deploy if it has begun the generation of a round, else noDeploy. It is a determinant.
+// deployBehind returns the running deploy if it has begun the generation of a round, else noDeploy. It is logged.
 // On a cluster the deploy changes only by a savepoint, which has no round of a derived table in flight.
 func deployBehind(x operator.Host, round int64) uint64 {
 	deploy, shared := x.Deploy(), x.Shared()

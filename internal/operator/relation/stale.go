@@ -135,7 +135,7 @@ func several(k uniqueKernel, c *changes, first bool) bool {
 	return more > 1 || more == 1 && !first && k.has(c.key)
 }
 
-// noteClashes keeps a fault for each key of a round that the sum leaves with several rows, and for no other of its keys.
+// noteClashes keeps a fault for each key of a round that the sum leaves with several rows, and for no other.
 func (d *derived) noteClashes(round, sum *changes, first bool) {
 	k, is := d.unique()
 	for round.rewind(); is && round.nextKey(); {

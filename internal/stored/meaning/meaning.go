@@ -10,14 +10,6 @@ import "time"
 // A Describer is a bolt or a source of package stream.
 type Describer interface{ Meaning() *Operator }
 
-// Hidden is embedded in topology.Operator. So the runtime can read an operator's steps, and they are no public API.
-type Hidden []Step
-
-func (h Hidden) steps() []Step { return h }
-
-// StepsOf returns the steps with state of a *topology.Operator; none if it is not typed.
-func StepsOf(operator interface{ steps() []Step }) []Step { return operator.steps() }
-
 // An Operator describes the steps that are fused to one operator.
 type Operator struct {
 	Steps      []Step   // those with state, in the order in which a snapshot holds them

@@ -31,12 +31,15 @@ type task struct {
 	wake  atomic.Pointer[func()]
 }
 
+// Steps are those with state of each operator.
+type Steps map[*topology.Operator][]meaning.Step
+
 // Of returns the demand of a plan; nil if no watermark of it may rest.
-func Of(plan *topology.Plan) *Demand {
+func Of(plan *topology.Plan, steps Steps) *Demand {
 	d := &Demand{tasks: make([]task, len(plan.Tasks))}
 	known, some := map[*topology.Operator]bool{}, false
 	for i, t := range plan.Tasks {
-		d.tasks[i].rests = rests(t.Operator, known)
+		d.tasks[i].rests = steps.rests(t.Operator, known)
 		some = some || d.tasks[i].rests
 	}
 	if !some {
@@ -46,15 +49,15 @@ func Of(plan *topology.Plan) *Demand {
 }
 
 // rests reports whether an operator, and all behind it, have nothing to do at a round without changes.
-func rests(o *topology.Operator, known map[*topology.Operator]bool) bool {
+func (s Steps) rests(o *topology.Operator, known map[*topology.Operator]bool) bool {
 	if all, is := known[o]; is {
 		return all
 	}
 	known[o] = false
-	all := hasRows(o) || takesResults(o)
-	for _, s := range o.Streams {
-		for _, e := range s.Edges {
-			all = all && rests(e.To, known)
+	all := s.hasRows(o) || s.takesResults(o)
+	for _, out := range o.Streams {
+		for _, e := range out.Edges {
+			all = all && s.rests(e.To, known)
 		}
 	}
 	known[o] = all
@@ -62,17 +65,17 @@ func rests(o *topology.Operator, known map[*topology.Operator]bool) bool {
 }
 
 // hasRows reports whether the only step with state of an operator is one of a table.
-func hasRows(o *topology.Operator) bool {
-	steps := meaning.StepsOf(o)
+func (s Steps) hasRows(o *topology.Operator) bool {
+	steps := s[o]
 	return len(steps) == 1 && steps[0].Kind.HasRows()
 }
 
 // takesResults reports whether an operator is a sink that reads only the outputs of tables.
-func takesResults(o *topology.Operator) bool {
-	computes := func(s meaning.Step) bool { return s.Kind != meaning.Sink }
-	other := func(e *topology.Edge) bool { return !hasRows(e.From) }
+func (s Steps) takesResults(o *topology.Operator) bool {
+	computes := func(step meaning.Step) bool { return step.Kind != meaning.Sink }
+	other := func(e *topology.Edge) bool { return !s.hasRows(e.From) }
 	return len(o.Inputs) > 0 && o.Tasks[0].Sink() &&
-		!slices.ContainsFunc(o.Inputs, other) && !slices.ContainsFunc(meaning.StepsOf(o), computes)
+		!slices.ContainsFunc(o.Inputs, other) && !slices.ContainsFunc(s[o], computes)
 }
 
 // Join sets the function that has a task look at its resting frames. It must not block.

@@ -5,12 +5,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/internal/task/demand"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/table"
 	"github.com/askback/askback/topology"
 )
+
+func demandOf(plan *topology.Plan) *demand.Demand { return demand.Of(plan, task.TableSteps(plan)) }
 
 func same(n int64) int64 { return n }
 
@@ -25,13 +28,14 @@ func views() *topology.Plan {
 	table.Changes(table.Join(a, b, same, same).Inner("left"), "left-changes")
 	table.Changes(table.Join(c, b, same, same).Inner("right"), "right-changes")
 	changes := table.Changes(base("d"), "counted")
-	stream.Aggregate(stream.KeyBy(changes, func(c table.Change[int64]) int64 { return c.Row }), "count", func(n *int, _ table.Change[int64]) { *n++ })
+	byRow := stream.KeyBy(changes, func(c table.Change[int64]) int64 { return c.Row })
+	stream.Aggregate(byRow, "count", func(n *int, _ table.Change[int64]) { *n++ })
 	return must.Get(top.Builder().Build())
 }
 
 func TestChangeRousesAllThatItsStepWaitsFor(t *testing.T) {
 	plan := views()
-	d := demand.Of(plan)
+	d := demandOf(plan)
 	var woken []string
 	for _, task := range plan.Tasks {
 		d.Join(task, func() { woken = append(woken, task.Operator.Name) })
@@ -64,8 +68,9 @@ func TestChangeRousesAllThatItsStepWaitsFor(t *testing.T) {
 
 func TestPlanWithoutTablesHasNoDemand(t *testing.T) {
 	top := stream.New("stream")
-	stream.Aggregate(stream.KeyBy(stream.From(top, "in", stream.Slice[int64](1)), same), "count", func(n *int, _ int64) { *n++ })
-	if demand.Of(must.Get(top.Builder().Build())) != nil {
+	in := stream.From(top, "in", stream.Slice[int64](1))
+	stream.Aggregate(stream.KeyBy(in, same), "count", func(n *int, _ int64) { *n++ })
+	if demandOf(must.Get(top.Builder().Build())) != nil {
 		t.Error("it has one")
 	}
 }

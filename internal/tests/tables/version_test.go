@@ -13,7 +13,8 @@ import (
 	"github.com/askback/askback/table"
 )
 
-// scaledSum runs a job that sums its rows times a factor, until the sum is as wanted. It returns how many rows it has computed.
+// scaledSum runs a job that sums its rows times a factor, until the sum is as wanted.
+// It returns how many rows it has computed.
 func scaledSum(t *testing.T, dir, version string, factor, want int64, rows ...row) int64 {
 	t.Helper()
 	top, in := stream.New("job"), &handFed{edits: make(chan edit, len(rows)), sums: make(chan int64, 100)}
@@ -40,7 +41,8 @@ func scaledSum(t *testing.T, dir, version string, factor, want int64, rows ...ro
 			}
 		}
 	}()
-	_, err := askback.Run(ctx, top, askback.WithDir(dir), askback.WithVersion(version), askback.WithDrain(drain, time.Minute))
+	_, err := askback.Run(ctx, top, askback.WithDir(dir), askback.WithVersion(version),
+		askback.WithDrain(drain, time.Minute))
 	if err != nil || ctx.Err() != nil {
 		t.Fatalf("version %q: the sum has not come to %d: %v", version, want, err)
 	}

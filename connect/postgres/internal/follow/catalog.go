@@ -59,7 +59,7 @@ type relation struct {
 	Membership            string   // differs when the table has left the publication and come back
 	Listed                bool     // the publication names it
 	Covered               bool     // the publication has all tables, or its schema
-	Shared                bool     // some publication has a row filter or a list of columns for it, or for a table above or below
+	Shared                bool     // some publication filters rows or columns of it, or of a table above or below
 	Key                   []string // the columns of the index that is its replica identity, or else of its primary key
 	Primary               bool     // they are those of the primary key
 	KeyOrigin             origin   // of that index
@@ -90,7 +90,8 @@ type part struct {
 	Key                          []string // the columns of the index that identifies its rows in the log, by their names
 	Stored, Virtual              bool     // it has such generated columns
 	Age                          int32    // of Attach
-	Harmless                     bool     // it has never been truncated or rewritten, and is empty or has been a partition from its creation on
+	// It has never been truncated or rewritten, and is empty or has been a partition from its creation on.
+	Harmless bool
 }
 
 // relationQuery describes table $1 in publication $2.

@@ -45,7 +45,7 @@ type Event struct {
 	Key, OldKey []byte         // the texts of the key's columns, each ended by a zero; OldKey only if it differs
 	Row, Old    unsafe.Pointer `json:"-"` // of the target's type; each may be nil
 	Missing     []string       // fields of Row that the log does not have
-	Failed      *Failure       `json:"-"` // the fields of Row that are zero because their values do not fit; never for a stream
+	Failed      *Failure       `json:"-"` // of a table: the fields of Row that are zero because they do not fit
 	LSN         uint64         // of the commit
 	micros      int64          // its time since 1970
 	round       int64          // see RoundTime

@@ -28,7 +28,7 @@ type Position struct {
 	Until     lsn    `json:"until,omitempty"`     // the end of the log after the last read by SQL; no round ends before it
 	Unstamped bool   `json:"unstamped,omitempty"` // Until is from a standby, and no message is there
 	After     []byte `json:"after,omitempty"`     // the last key of the table that is being copied
-	Round     int64  `json:"round,omitempty"`     // the time of the last round, in microseconds since 1970, if the source is tied
+	Round     int64  `json:"round,omitempty"`     // of a tied source: its last round, in µs since 1970
 	Plan      *plan  `json:"plan,omitempty"`
 }
 
