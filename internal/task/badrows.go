@@ -11,10 +11,10 @@ type badRows struct {
 
 // BadRows implements contract.Task.
 func (l *loop) BadRows(n int, first error) {
-	was := l.badRows.Load()
+	was, _ := l.badRows.Load().(*badRows)
 	switch {
 	case n == 0:
-		l.badRows.Store(nil)
+		l.badRows.Store((*badRows)(nil))
 	case was == nil:
 		l.badRows.Store(&badRows{n, first, l.cfg.Now()})
 	default:
@@ -25,7 +25,7 @@ func (l *loop) BadRows(n int, first error) {
 // StaleSince returns how many bad rows keep the task's result at its last good round, since when,
 // and the error of one. It may be called from any goroutine.
 func (c *Core) StaleSince() (n int, since time.Time, first error) {
-	bad := c.badRows.Load()
+	bad, _ := c.badRows.Load().(*badRows)
 	if bad == nil {
 		return 0, time.Time{}, nil
 	}

@@ -27,7 +27,7 @@ type loop struct {
 	incarnation msgid.Incarnation
 	now         recovery.Tick
 	phase       phase
-	badRows     atomic.Pointer[badRows] // nil: there are none
+	badRows     atomic.Value // a *badRows; nil: there are none
 
 	machine recovery.Machine
 	events  []recovery.Event       // that the machine is still to handle

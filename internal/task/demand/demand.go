@@ -28,7 +28,7 @@ type Demand struct {
 type task struct {
 	rests bool         // watermarks on their way to it may
 	until atomic.Int64 // it waits for the rounds up to this stamp
-	wake  atomic.Pointer[func()]
+	wake  atomic.Value // a func()
 }
 
 // Steps are those with state of each operator.
@@ -79,7 +79,7 @@ func (s Steps) takesResults(o *topology.Operator) bool {
 }
 
 // Join sets the function that has a task look at its resting frames. It must not block.
-func (d *Demand) Join(t *topology.Task, wake func()) { d.tasks[t.Number].wake.Store(&wake) }
+func (d *Demand) Join(t *topology.Task, wake func()) { d.tasks[t.Number].wake.Store(wake) }
 
 // Waits reports whether a task needs the watermark of a round now.
 func (d *Demand) Waits(t *topology.Task, stamp int64) bool {
@@ -108,8 +108,8 @@ func (d *Demand) raise(t *topology.Task, until int64) {
 	}
 	for _, in := range t.In {
 		d.raise(in.Source, until)
-		if wake := d.tasks[in.Source.Number].wake.Load(); wake != nil {
-			(*wake)()
+		if wake, joined := d.tasks[in.Source.Number].wake.Load().(func()); joined {
+			wake()
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package demand_test
+package task_test
 
 import (
 	"slices"
