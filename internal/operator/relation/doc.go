@@ -27,13 +27,14 @@
 // whenever it finds itself in another deploy. The last three digits of a stamp are its generation.
 //
 //   - A base table emits all its rows at the first watermark of a generation.
-//   - A derived step forgets its state then, and what it holds of earlier generations.
+//   - A derived step applies what it holds of earlier generations then, for a tied stream (tied.go),
+//     and forgets its state.
 //   - An output takes the first round of a generation for the whole table, and emits how that
 //     differs from what it has.
 //
 // Invariant: a step passes a watermark on only when it has applied all rounds of that generation
 // up to it. It passes none on while its inputs are in different generations: a sender that is in
-// the later one may have skipped rounds of the earlier one.
+// the later one may have failed at a round of the earlier one, whose functions were others.
 //
 // A savepoint holds no derived state and no Items in flight. The first round of a plan is the first
 // of a generation.
