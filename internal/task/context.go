@@ -116,6 +116,7 @@ func (x *taskContext) Adopt(step string, h gather.Heir) gather.Move {
 		Remind:    x.sink.remind,
 		Settle:    func() { x.sink.settles = !x.cfg.ReadOnly },
 		Settling:  x.phase.settling,
+		Draining:  x.phase.drainOrdered,
 		Notice:    func(text string) { x.warn(step, text) },
 		BadRows:   x.BadRows,
 		Void:      func() { x.sink.void = !x.cfg.ReadOnly },

@@ -36,6 +36,12 @@ func newPhase(orders func() *lifecycle.Orders) phase {
 // quiesce returns the number of the standstill that is asked for; 0: the task continues.
 func (p *phase) quiesce() uint64 { return p.orders().Quiesce }
 
+// drainOrdered implements gather.Move.Draining.
+func (p *phase) drainOrdered() bool { return isDrain(p.quiesce()) }
+
+// isDrain reports whether a number of Orders.Quiesce asks for a drain.
+func isDrain(quiesce uint64) bool { return quiesce != 0 && quiesce != Hold }
+
 // settling implements gather.Move.Settling.
 func (p *phase) settling() bool { return p.draining && !p.parked && !p.routine }
 
@@ -62,7 +68,7 @@ func (p *phase) onProbation() bool {
 // heed tells the machine when a drain begins or ends, and when a sink is due.
 func (c *Core) heed() {
 	orders := c.phase.orders()
-	draining := orders.Quiesce != 0 && orders.Quiesce != Hold
+	draining := isDrain(orders.Quiesce)
 	c.phase.routine = orders.Routine
 	if parked := draining && c.toPark(); draining != c.phase.draining || parked != c.phase.parked {
 		c.phase.draining, c.phase.parked = draining, parked

@@ -44,6 +44,9 @@ type Move struct {
 	Settling func() bool
 	Settle   func()
 	Remind   func(after time.Duration)
+	// Draining reports whether any drain is under way, or has brought the job to a standstill. Any goroutine
+	// may call it. It is nil like Here.
+	Draining func() bool
 	// Notice is Warn of a Warner for what only this task has met. It is nil like Here.
 	Notice func(text string)
 	// BadRows is that of contract.Task. It is nil like Here.

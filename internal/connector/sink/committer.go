@@ -40,8 +40,9 @@ type committer struct {
 	publisher Publisher // the Conn, or nil
 	written   Position  // only commit uses it
 
-	tends atomic.Bool // the Conn is a Healer, and the output is the task's own
-	began time.Time
+	tends  atomic.Bool // the Conn is a Healer, and the output is the task's own
+	tended bool        // tend has been called
+	began  time.Time
 
 	mu        sync.Mutex
 	records   int // in the queue of the Conn

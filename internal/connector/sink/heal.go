@@ -19,14 +19,16 @@ type Healer interface {
 	Doubt(why string)
 	// Due returns when Tend has something to do.
 	Due() time.Time
-	// Tend is called between commits, once the output is the task's own. It keeps the position. An
-	// error ends the incarnation.
+	// Tend is called between commits, once the output is the task's own, and not during a drain. It
+	// keeps the position. An error ends the incarnation.
 	Tend(ctx context.Context) error
 	// Settle follows the last commit. It returns an error unless the output is right.
 	Settle(ctx context.Context) error
 }
 
 func (w *Writer) heals() bool { return w.healer != nil && !w.muted && !w.Away() }
+
+func (w *Writer) draining() bool { return w.move.Draining != nil && w.move.Draining() }
 
 // passOverLoss goes on as if the output had all that the snapshot counts on.
 func (w *Writer) passOverLoss() {
@@ -41,9 +43,15 @@ func (w *Writer) passOverLoss() {
 const longestReplay = 30 * time.Second
 
 // tend calls Tend if that is due, and returns when to look again.
+//
+// After a drain the next plan claims the output. Tend would then fail, and the restored task would claim
+// the output back and break the handover off. So a drain allows only the incarnation's first call, which
+// stores a doubt that its claim has raised.
 func (c *committer) tend() time.Duration {
 	w := c.of
 	left := time.Until(w.healer.Due())
+	rests := c.tended && w.draining()
+	c.tended = true
 	var err error
 	switch {
 	case w.Parked():
@@ -51,6 +59,8 @@ func (c *committer) tend() time.Duration {
 	case w.behind.Load() && time.Since(c.began) > longestReplay:
 		w.astray.Store(true)
 		err = bolt.Outage(straying{&w.Runtime})
+	case rests:
+		return time.Second
 	case left > 0:
 		return min(left, time.Second)
 	default:

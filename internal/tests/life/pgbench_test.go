@@ -59,6 +59,7 @@ func TestTablesUnderPgbench(t *testing.T) {
 	stop()
 	b.awaitEqual(2)
 	b.lookAround()
+	b.rescaleWhileQuiet()
 
 	stop = b.pgbench()
 	b.must("rollback", "bank")
@@ -277,6 +278,16 @@ func (b *bank) move(edition int) {
 	b.must("kill", "bank", "--wait", "0s")
 	await(b.t, "the job is gone", func() bool { return b.settled("bank") == nil })
 	b.must("submit", b.program(edition, "--workers", "2", "--from", file)...)
+}
+
+// rescaleWhileQuiet moves the job without input, so the probation outlasts the pause between a mirror's checks.
+func (b *bank) rescaleWhileQuiet() {
+	b.t.Helper()
+	b.must("rebalance", "bank", "--parallel", "regions=2")
+	events := b.awaitAnswer("goes on from", "explain", "bank")
+	if strings.Contains(events, "postgres: fenced") {
+		b.t.Fatalf("a mirror was fenced in a handover:\n%s", events)
+	}
 }
 
 // lookAround asks what a user would, while the database is quiet.
