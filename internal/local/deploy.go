@@ -7,7 +7,7 @@ import (
 
 	"github.com/askback/askback/internal/base/build"
 	"github.com/askback/askback/internal/stored/meaning"
-	"github.com/askback/askback/internal/task"
+	"github.com/askback/askback/internal/task/demand"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
 )
@@ -16,8 +16,8 @@ import (
 //
 // A run cannot know whether its functions are those of the last one: they may depend on a file, or
 // on what the caller of Run has captured. So the number is random unless the program declares a version.
-func deployOf(plan *topology.Plan, version string) uint64 {
-	if version == "" || enriches(plan) {
+func deployOf(plan *topology.Plan, steps demand.Steps, version string) uint64 {
+	if version == "" || enriches(steps) {
 		return rand.Uint64()
 	}
 	program := build.Program()
@@ -29,8 +29,8 @@ func deployOf(plan *topology.Plan, version string) uint64 {
 
 // enriches reports whether a plan joins a stream to a table. That step learns that the table has
 // caught up after a start from the first round of a new generation.
-func enriches(plan *topology.Plan) bool {
-	for _, steps := range task.TableSteps(plan) {
+func enriches(all demand.Steps) bool {
+	for _, steps := range all {
 		if len(steps) > 0 && steps[0].Kind == meaning.TableEnrich {
 			return true
 		}

@@ -65,7 +65,9 @@ func (r *run) attempt(ctx context.Context, t topology.Topology) (*Report, error)
 	if r.plan, r.strategy, err = Plan(t, r.opt); err != nil {
 		return nil, err
 	}
-	r.deploy, r.demand = deployOf(r.plan, r.opt.Version), demand.Of(r.plan, task.TableSteps(r.plan))
+	steps := task.TableSteps(r.plan)
+	r.deploy = deployOf(r.plan, steps, r.opt.Version)
+	r.demand = demand.Of(r.plan, steps)
 	r.isCache = task.IsCache(r.plan)
 	if err := errors.Join(r.checkSchedule(), r.checkLostAgain(), r.checkFile(ctx)); err != nil {
 		return nil, err

@@ -3,17 +3,17 @@ package task
 import (
 	"slices"
 
-	"github.com/askback/askback/internal/stored/meaning"
+	"github.com/askback/askback/internal/task/demand"
 	"github.com/askback/askback/topology"
 )
 
 // TableSteps returns the steps with state of each typed bolt of a plan; nil if the plan has no tables.
-func TableSteps(plan *topology.Plan) map[*topology.Operator][]meaning.Step {
+func TableSteps(plan *topology.Plan) demand.Steps {
 	servesTables := func(op *topology.Operator) bool { return !op.System && op.Display().Internal }
 	if !slices.ContainsFunc(plan.Operators, servesTables) {
 		return nil
 	}
-	steps := map[*topology.Operator][]meaning.Step{}
+	steps := demand.Steps{}
 	for _, op := range plan.Operators {
 		if op.Bolt == nil || op.System {
 			continue
