@@ -71,6 +71,8 @@ type derived struct {
 	x      operator.Host
 	kernel kernel
 	waits  bool // it applies no round under another deploy than that of its generation
+	// enriches is set if a generation counts only for the deploy that has begun it; see origin.go.
+	enriches bool
 	// ends is set if the table ends here. Then the step applies no round while it has faults; see stale.go.
 	ends  bool
 	out   *outlet      // takes the faults, unless it ends
@@ -198,7 +200,7 @@ func (d *derived) takeRound(round int64, deployOf func(round int64) uint64) {
 
 // deployOf returns the deploy that the generation of a round counts for.
 func (d *derived) deployOf(round int64) uint64 {
-	if _, enriches := d.kernel.(*enriching); enriches && d.x.Rules().EnrichWaits() {
+	if d.enriches && d.x.Rules().EnrichWaits() {
 		return deployBehind(d.x, round)
 	}
 	return d.x.Deploy()

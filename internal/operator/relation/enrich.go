@@ -57,7 +57,7 @@ const (
 func (e Enrich) Part(x operator.Host) *operator.Part {
 	row := e.Sides[1].Row
 	s := &enriching{Enrich: e, x: x, keyer: e.Sides[0].Key.Keyer(), rows: newCoder(row), row: row.Make(), pair: e.Pairs.Make(), next: x.Output(0).At}
-	s.table = derived{name: e.Name, x: x, kernel: s, ends: true}
+	s.table = derived{name: e.Name, x: x, kernel: s, enriches: true, ends: true}
 	for channel := range x.Channels(tablePort) {
 		s.marks = append(s.marks, "mark."+strconv.Itoa(channel))
 	}
