@@ -123,7 +123,7 @@ func (w *Writer) resume(position string) error {
 			w.behind.Store(!written.Minus(w.counted).Empty())
 		case w.Pending != nil: // survey has judged it
 		case p.blank():
-		case w.Moved() && later < 0 && w.healer != nil: // after a restore its incarnation may be above Floor
+		case w.Moved() && p.Run < w.run && w.healer != nil: // after a restore its incarnation may be above Floor
 			w.healer.Doubt("it was put back to an older state")
 		case w.Moved() && later <= 0 && p.Incarnation <= w.Floor: // of a plan before
 		case w.Moved(), p.Moved && (later >= 0 || !w.counted.Empty()):

@@ -2,17 +2,23 @@ package sink
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"time"
 
+	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/gather"
+	"github.com/askback/askback/internal/stored"
 )
 
 // An eagerHealer always has something to do.
 type eagerHealer struct {
 	Healer
-	calls int
+	calls  int
+	doubts bool
 }
+
+func (h *eagerHealer) Doubt(string) { h.doubts = true }
 
 func (h *eagerHealer) Due() time.Time { return time.Time{} }
 
@@ -41,4 +47,25 @@ func TestADrainedHealerLeavesItsOutputAlone(t *testing.T) {
 	tend("when the job goes on", 2)
 	draining = true
 	tend("in the next drain", 2)
+}
+
+func TestAHealerTellsABackupFromASuccessorWithinASecond(t *testing.T) {
+	second := time.Unix(1_800_000_000, 0)
+	meets := func(own, other time.Duration) (doubts bool, err error) {
+		healer := new(eagerHealer)
+		w := &Writer{run: stored.NewWriter(second.Add(own))}
+		w.healer, w.moved = healer, true
+		position := progress{Version: 1, Run: stored.NewWriter(second.Add(other)), Incarnation: 5, Moved: true}
+		err = w.resume(plainJSON(position))
+		return healer.doubts, err
+	}
+	for early := time.Duration(0); early < 999*time.Millisecond; early += time.Millisecond {
+		late := early + time.Millisecond
+		if doubts, err := meets(late, early); !doubts || err != nil {
+			t.Fatalf("the position of an earlier run, at %v: doubt %v, error %v", early, doubts, err)
+		}
+		if doubts, err := meets(early, late); doubts || !errors.Is(err, bolt.ErrOutputExists) {
+			t.Fatalf("the position of a later run, at %v: doubt %v, error %v", late, doubts, err)
+		}
+	}
 }
