@@ -113,6 +113,7 @@ func (p *Program) submit(ctx context.Context, args []string, out, complaints io.
 		defer func() { fmt.Fprint(file, "\r\x1b[K") }()
 	}
 	s.what.Draining = func() { fmt.Fprintln(complaints, "draining …") }
+	s.what.Tell = func(text string) { fmt.Fprintln(complaints, text) }
 	record, err := client.Submit(ctx, &s.conn, s.what)
 	switch {
 	case errors.As(err, new(*client.UnknownError)):

@@ -18,7 +18,7 @@ func authCommand() *cobra.Command {
 		Use: "auth", Short: "Make keys, credentials and certificates for a cluster", GroupID: groupCluster,
 		Args: cobra.NoArgs, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(authInitCommand(), authAddCommand(), authRenewCommand(), authRevokeCommand(), authSecretsCommand())
+	cmd.AddCommand(authInitCommand(), authAddCommand(), authRenewCommand(), authRotateCommand(), authRevokeCommand(), authSecretsCommand())
 	return cmd
 }
 
@@ -85,17 +85,20 @@ func authAddCommand() *cobra.Command {
 	var validity time.Duration
 	cmd := &cobra.Command{
 		Use: "add DIR NAME", Short: "Make credentials for one more supervisor or user",
-		Long:    `Add makes credentials in the directory that init has made, with the account's key in its directory offline.`,
+		Long: `Add makes credentials in the directory that init has made, with the account's key in its directory offline.
+It overwrites a file only if those credentials are revoked. All nimbuses share the file nimbus.creds, whatever NAME is.`,
 		Example: "  askback auth add keys host-3\n  askback auth add keys alice --role operate",
 		Args:    exactly(2),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			var made auth.File
 			if role == "supervisor" {
 				made, err = auth.AddSupervisor(args[0], natscluster.Subjects(prefix), args[1], validity)
+			} else if role == "nimbus" {
+				made, err = auth.AddNimbus(args[0], natscluster.Subjects(prefix), validity)
 			} else {
 				var r cluster.Role
 				if r, err = cluster.ParseRole(role); err != nil {
-					return usage(fmt.Errorf("--role: want supervisor, view, operate or admin, not %.40q", role))
+					return usage(fmt.Errorf("--role: want supervisor, nimbus, view, operate or admin, not %.40q", role))
 				}
 				made, err = auth.AddUser(args[0], natscluster.Subjects(prefix), args[1], r, validity)
 			}
@@ -106,7 +109,7 @@ func authAddCommand() *cobra.Command {
 			return err
 		},
 	}
-	cmd.Flags().StringVar(&role, "role", "supervisor", "the kind of name: supervisor, or a user of role view, operate or admin")
+	cmd.Flags().StringVar(&role, "role", "supervisor", "the kind of name: supervisor, nimbus, or a user of role view, operate or admin")
 	cmd.Flags().DurationVar(&validity, "user-validity", auth.UserValidity, "how long they hold")
 	cmd.Flags().StringVar(&prefix, "prefix", natscluster.DefaultPrefix, "the prefix of the cluster")
 	return cmd
@@ -135,23 +138,4 @@ keys. Give each to its owner; a running nimbus or supervisor reads its file agai
 	cmd.Flags().DurationVar(&validity, "validity", 365*24*time.Hour, "how long the certificates hold")
 	cmd.Flags().DurationVar(&users, "user-validity", auth.UserValidity, "how long the credentials hold")
 	return cmd
-}
-
-func authRevokeCommand() *cobra.Command {
-	return &cobra.Command{
-		Use: "revoke DIR NAME", Short: "Revoke the credentials of a person or a supervisor",
-		Long: `Revoke makes the servers refuse credentials, and nimbus and supervisors refuse programs that their owner has signed. NAME is
-that of the file without ".creds", or a user's public key. It needs the operator's key in the directory offline, and
-changes the configuration of each server and the file trust. Put these where they belong, and send each server SIGHUP: it
-closes the user's connections. Then restart nimbus and supervisors; workers run on.`,
-		Example: "  askback auth revoke keys user-alice\n  askback auth revoke keys supervisor-host-3",
-		Args:    exactly(2),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			files, err := auth.Revoke(args[0], args[1], time.Now())
-			if err == nil {
-				_, err = fmt.Fprintln(cmd.OutOrStdout(), "changed: "+strings.Join(files, ", ")+"; put them in place, and send the servers SIGHUP")
-			}
-			return err
-		},
-	}
 }

@@ -25,7 +25,8 @@ func listCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "list", Short: "Show topologies and supervisors", GroupID: groupTopologies, Args: exactly(0),
 		Long: `List shows all topologies, how many of their tasks are well, how many tuples they have lost (given to dead letters, or
-dropped as the program declares), how many came after their window was closed (late), and the supervisors that have joined.`,
+dropped as the program declares), how many came after their window was closed (late), and the supervisors that have joined.
+It names the certificates and credentials that expire within 30 days.`,
 		RunE: c.running(func(ctx context.Context, s *session, _ []string) error {
 			list, err := s.List(ctx)
 			if err != nil {
@@ -85,6 +86,11 @@ func writeList(s *session, list *cluster.ListReply) {
 	fmt.Fprintln(s.out)
 	for _, text := range append(list.Store.Behind, list.Store.Full) {
 		s.mention("%s", text)
+	}
+	for _, e := range list.Expiries {
+		if now := time.Now(); e.Soon(now) {
+			s.say("%s", e.Notice(now))
+		}
 	}
 	s.say("nimbus %s leads, epoch %d · %v", list.Leader, list.Epoch, list.Build)
 }
@@ -152,6 +158,7 @@ func writeDescription(s *session, d *cluster.Description) {
 	s.say("%s", what)
 	s.say("%s with strategy %s · durability %s · plan %s · program %.12s (%s)",
 		numeral.Plural(len(r.Spec.Tasks()), "task"), r.Spec.Strategy, r.Durability, view.PlanID(r.Plan()), r.Artefact.SHA256, size(r.Artefact.Size))
+	s.mention("secrets: %s", strings.Join(r.Secrets().Names(), ", "))
 	s.mention("%s", view.DrainText(r))
 	s.mention("%s", view.ParkedText(r))
 	if text := view.HandoverText(r); text != "" {

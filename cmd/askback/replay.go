@@ -65,7 +65,7 @@ func (s *session) copyLog(ctx context.Context, name string, task msgid.Alias, pa
 			args.WriteString(" " + quoted(arg))
 		}
 		s.say("  dlv exec PROGRAM --%s", args.String())
-		if record.Sealed != nil {
+		if len(record.Secrets().Boxes) > 0 {
 			s.say("  its secrets are not in the log: add --secret-file for each")
 		}
 	})

@@ -63,6 +63,7 @@ func (p *upgrading) restore(cmd *cobra.Command, args []string) error {
 		if err != nil {
 			return err
 		}
+		p.program.Tell = s.tell
 		if p.program.Progress = moving(s.err, "uploaded"); cmd.ArgsLenAtDash() < 0 {
 			p.program.Args = d.Record.Args
 		}

@@ -20,6 +20,7 @@ import (
 	"github.com/askback/askback/internal/base/capacity"
 	"github.com/askback/askback/internal/base/interrupt"
 	"github.com/askback/askback/internal/base/routine"
+	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/beat"
 	"github.com/askback/askback/internal/cluster/daemon"
 	"github.com/askback/askback/internal/cluster/election"
@@ -86,7 +87,7 @@ func developmentServer(ctx context.Context, listen, dir string, http daemon.List
 	if err != nil {
 		return err
 	}
-	stop, err := watchServer(http, func() *server.Server { return embed.NATS(s) })
+	stop, err := watchServer(http, func() *server.Server { return embed.NATS(s) }, new(loaded))
 	if err != nil {
 		return errors.Join(err, s.Stop())
 	}
@@ -135,26 +136,32 @@ const serverTimeout = time.Minute
 
 // configuredServer runs nats-server with a file until ctx ends.
 func configuredServer(ctx context.Context, config string, http daemon.Listeners, out, complaints io.Writer) error {
+	hup := make(chan os.Signal, 1) // from the beginning: the signal would end a server that still reads its store
+	signal.Notify(hup, syscall.SIGHUP)
+	defer signal.Stop(hup)
 	c := &configured{config: config, story: storeStory(complaints)}
 	if err := c.start(); err != nil {
 		return err
 	}
 	defer c.end()
-	stop, err := watchServer(http, c.live.Load)
+	stop, err := watchServer(http, c.live.Load, &c.loaded)
 	if err != nil {
 		return err
 	}
 	defer stop()
 	fmt.Fprintf(out, "NATS server %s on %s\n", c.s.Name(), c.s.Addr())
-	hup := make(chan os.Signal, 1)
-	signal.Notify(hup, syscall.SIGHUP)
-	defer signal.Stop(hup)
+	defer routine.Start(ctx, func(ctx context.Context) {
+		ends := func() []cluster.Expiry { return c.loaded.expiries(http, c.live.Load()) }
+		daemon.Announce(ctx, ends, func(notice string) { c.live.Load().Warnf("%s", notice) })
+	})()
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-hup:
-			if err := c.reload(); err != nil {
+			err := c.reload()
+			c.loaded.failed.Store(err != nil)
+			if err != nil {
 				c.s.Errorf("SIGHUP: the changes are not in force: %v", err)
 			}
 		case <-time.After(beat.Within(checkEvery)):
@@ -179,6 +186,10 @@ type configured struct {
 	live   atomic.Pointer[server.Server] // s, for other goroutines
 	dir    string                        // of the store
 	room   int64                         // the store's limit when the server started first; see start
+
+	limit int64 // of the store, as this server was given it; 0: the server has chosen
+
+	loaded loaded
 
 	endElections func()
 
@@ -213,6 +224,8 @@ func (c *configured) start() error {
 		// as soon as its full disk takes a megabyte, and its streams would have no room for good.
 		o.JetStreamMaxStore = c.room
 	}
+	c.limit = o.JetStreamMaxStore
+	c.loaded.note(o)
 	if c.s, err = server.NewServer(o); err != nil {
 		return fmt.Errorf("NATS server: %w", err)
 	}
@@ -236,7 +249,13 @@ func (c *configured) reload() error {
 	if err != nil {
 		return err
 	}
-	return c.s.ReloadOptions(o)
+	// The server refuses the whole file if a limit that start has set is missing from it.
+	o.JetStreamMaxStore = cmp.Or(o.JetStreamMaxStore, c.limit)
+	if err := c.s.ReloadOptions(o); err != nil {
+		return err
+	}
+	c.loaded.note(o)
+	return nil
 }
 
 func (c *configured) end() {

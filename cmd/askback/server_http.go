@@ -29,7 +29,7 @@ type serverHealth struct {
 }
 
 // watchServer answers requests about the NATS server that runs, until close is called. Without an address it does nothing.
-func watchServer(a daemon.Listeners, running func() *server.Server) (close func(), err error) {
+func watchServer(a daemon.Listeners, running func() *server.Server, files *loaded) (close func(), err error) {
 	health := func() serverHealth {
 		s := running()
 		h := serverHealth{Server: s.Name()}
@@ -47,7 +47,8 @@ func watchServer(a daemon.Listeners, running func() *server.Server) (close func(
 			probe.Answer(w, h.Ready, h)
 		}),
 		Metrics: metrics.Handler(metrics.Server(func() metrics.NATSServer {
-			state := metrics.NATSServer{Ready: health().Ready}
+			state := metrics.NATSServer{Ready: health().Ready, ReloadFailed: files.failed.Load()}
+			state.Expiries = files.expiries(a, running())
 			if v, err := running().Varz(nil); err == nil {
 				state.Connections, state.SlowConsumers, state.Received, state.Sent = v.Connections, v.SlowConsumers, v.InBytes, v.OutBytes
 				if v.JetStream.Stats != nil && v.JetStream.Config != nil {

@@ -35,8 +35,8 @@ changes is printed, before anything is uploaded. State that no step takes stays 
 
 With --resume, the topology of that name goes on from its log with this program, in the workers that it has. It is
 drained first, so any function may change; if it cannot be within 30 s, it goes on as it was and the submission is refused.
-A topology that has failed goes on without a drain, at the very tuple that failed. The plan must be the same. Its secrets
-must be given again. "askback upgrade" takes any plan.
+A topology that has failed goes on without a drain, at the very tuple that failed. The plan must be the same. It keeps
+the secrets that are not given again. "askback upgrade" takes any plan.
 
 Passwords and the like belong into --secret-file, and not into arguments, which all users who may describe the topology can
 read: they are sealed here with --secrets-key, and only supervisors can open them.
@@ -81,6 +81,7 @@ It is uploaded once: the cluster knows programs by their SHA-256. The program do
 			s.Path, s.Progress = args[0], moving(cmd.ErrOrStderr(), "uploaded")
 			s.Draining = func() { fmt.Fprintln(cmd.ErrOrStderr(), "draining …") }
 			return c.connected(cmd, func(session *session) (err error) {
+				s.Tell = session.tell
 				var r *cluster.Record
 				if from != "" {
 					r, err = session.submitFrom(cmd.Context(), s, savepoint.File(from), choices)

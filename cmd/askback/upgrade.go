@@ -54,8 +54,8 @@ Steps may be added, removed and changed. The state of a removed step stays dorma
 Then new workers load the state while the old ones work, so the cluster needs memory for both. After a short pause the new ones
 take over. If they fail before any of their output is committed, the old program goes on by itself. "askback rollback" returns to it later.
 
-PROGRAM gets the arguments that the topology has, unless -- is given: then those after it. Secrets must be given again. Steps keep
-the numbers of tasks that "askback rebalance" has given them.`,
+PROGRAM gets the arguments that the topology has, unless -- is given: then those after it. It keeps the secrets that
+are not given again. Steps keep the numbers of tasks that "askback rebalance" has given them.`,
 		Example: `  askback upgrade wordcount ./wordcount --dry-run
   askback upgrade wordcount ./wordcount --rename-state count=words --drop-state top`,
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -93,6 +93,7 @@ func (p *upgrading) run(cmd *cobra.Command, args []string) error {
 	return p.connected(cmd, func(s *session) error {
 		ctx := cmd.Context()
 		p.program.Name, p.program.Path, p.program.Progress = args[0], args[1], moving(s.err, "uploaded")
+		p.program.Tell = s.tell
 		if cmd.ArgsLenAtDash() < 0 {
 			d, err := s.Describe(ctx, args[0])
 			if err != nil {
@@ -162,7 +163,8 @@ func rollbackCommand() *cobra.Command {
 	var choices savepoint.Choices
 	o := &oneTopology{
 		use: "rollback NAME", short: "Return to the program before the last upgrade, with the present state",
-		long: `Rollback is an upgrade to the program that the topology had before its last one, with that program's arguments and secrets.
+		long: `Rollback is an upgrade to the program that the topology had before its last one, with that program's arguments.
+It keeps the present secrets.
 The state is that of now: nothing is computed again, and no output is taken back. State that the earlier program has no step for
 stays dormant, unless --drop-state names it. There is one step back: after it, "askback upgrade" names a program.
 

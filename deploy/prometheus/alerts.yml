@@ -149,6 +149,22 @@ groups:
           summary: "The backups of {{ $labels.topology }} have stopped"
           description: "It knows of no whole savepoint of the last {{ $value | humanizeDuration }}, which is more than two intervals of its schedule."
 
+      - alert: AskbackExpiry
+        expr: min by (kind, name) (askback_expiry_timestamp_seconds) - time() < 30 * 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: "A certificate or credentials expire soon: {{ $labels.name }}, {{ $labels.kind }}"
+          description: "The time that is left is {{ $value | humanizeDuration }}. askback list shows the remedy."
+
+      - alert: AskbackReloadFailed
+        expr: askback_server_reload_failed == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: "The NATS server {{ $labels.instance }} has refused its new configuration"
+          description: "Revocations and new certificates are not in force there. Its log has the reason."
+
       - alert: AskbackTaskRestarts
         expr: sum by (topology, operator, task) (increase(askback_task_starts_total[15m])) > 3
         labels:

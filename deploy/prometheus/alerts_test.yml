@@ -11,6 +11,9 @@ tests:
       - {series: 'askback_nimbus_leader{instance="nimbus-2:8080"}', values: "0x26"}
       - {series: 'askback_cluster_supervisors{state="up"}', values: "3x5 2x20"}
       - {series: 'askback_cluster_supervisors{state="silent"}', values: "0x5 1x20"}
+      - {series: 'askback_expiry_timestamp_seconds{kind="certificate",name="NATS server server-1"}', values: "2592330x26"}
+      - {series: 'askback_expiry_timestamp_seconds{kind="authority",name="askback authority"}', values: "315360000x26"}
+      - {series: 'askback_server_reload_failed{instance="nats-1:8080"}', values: "0x5 1x20"}
       - {series: 'askback_cluster_store_full', values: "0x5 1x20"}
       - {series: 'askback_cluster_store_servers_behind', values: "0x5 1x20"}
       - {series: 'askback_topology_status{topology="words",status="active"}', values: "1x5 _x20"}
@@ -52,6 +55,8 @@ tests:
           - {labels: '{alertname="AskbackStandbyBehind", severity="warning"}', value: 2}
           - {labels: '{alertname="AskbackSourceBehind", severity="warning"}', value: 1}
           - {labels: '{alertname="AskbackSavepointOld", severity="warning"}', value: 1}
+          - {labels: '{alertname="AskbackExpiry", severity="warning"}', value: 1}
+          - {labels: '{alertname="AskbackReloadFailed", severity="critical"}', value: 1}
           - {labels: '{alertname="AskbackTaskRestarts", severity="warning"}', value: 1}
           - {labels: '{alertname="AskbackTuplesLost", severity="info"}', value: 1}
           - {labels: '{alertname="AskbackLateTuplesDropped", severity="info"}', value: 1}

@@ -30,8 +30,9 @@ const MaxLaunch = 16 << 20
 type Launch struct {
 	Slot       WorkerSlot `json:"slot"`
 	Prefix     string     `json:"prefix"`
-	Servers    string     `json:"servers"`      // URLs, separated by commas
-	CA         []byte     `json:"ca,omitempty"` // PEM
+	Servers    string     `json:"servers"`           // URLs, separated by commas
+	CA         []byte     `json:"ca,omitempty"`      // PEM
+	CAFile     string     `json:"ca_file,omitempty"` // holds CA, and follows its changes
 	Login      Login      `json:"login,omitzero"`
 	Spec       Spec       `json:"spec"`
 	Assignment Assignment `json:"assignment"`

@@ -27,6 +27,7 @@ type Deploy struct {
 	Artefact Artefact `json:"artefact"`
 	Args     []string `json:"args,omitempty"`
 	Sealed   *Sealed  `json:"sealed,omitempty"`
+	Kept     *Kept    `json:"kept,omitempty"` // see Record
 	By       string   `json:"by,omitempty"`
 	Nonce    string   `json:"nonce"`
 }

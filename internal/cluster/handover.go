@@ -110,7 +110,7 @@ func (r *Record) Successor() *Record {
 	n := h.Next
 	s := &Record{
 		Instance: n.Instance, Job: cmp.Or(r.Job, string(r.Instance)), Parallel: n.Parallel, Rescaled: n.Rescaled, Placement: n.Placement,
-		Spec: n.Spec, Artefact: n.Artefact, Args: n.Args, Sealed: n.Sealed, By: n.By, Nonce: n.Nonce,
+		Spec: n.Spec, Artefact: n.Artefact, Args: n.Args, Sealed: n.Sealed, Kept: n.Kept, By: n.By, Nonce: n.Nonce,
 		Start: &Start{ID: h.ID, Choices: n.Choices, Incarnation: n.Incarnation, Tasks: len(r.Spec.Tasks()), Written: h.Step != lifecycle.Writing, Probation: true},
 
 		Durability: r.Durability, TaskLogSize: r.TaskLogSize, Workers: r.Workers, Tags: r.Tags, Last: r.Last, Submitted: r.Submitted,

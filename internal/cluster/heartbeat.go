@@ -74,6 +74,11 @@ type HostHeartbeat struct {
 	Standbys bool `json:"standbys,omitempty"`
 	// Parks is set likewise by one that passes Record.Parked, Record.Skips and Start.Flush on.
 	Parks bool `json:"parks,omitempty"`
+	// Keeps is set likewise by one that opens Record.Kept.
+	Keeps bool `json:"keeps,omitempty"`
+	// SecretsKeys are the public keys whose secrets it can open.
+	SecretsKeys []string `json:"secrets_keys,omitempty"`
+	Expiries    []Expiry `json:"expiries,omitempty"` // of its own files
 }
 
 // A Process is the state of a worker, as its supervisor reports it.
@@ -89,6 +94,7 @@ type Process struct {
 	Adopted  bool         `json:"adopted,omitempty"` // started by an earlier run of the supervisor
 	Remedy   string       `json:"remedy,omitempty"`  // if it ends with Error again and again
 	OOM      OOM          `json:"oom,omitzero"`
+	Secrets  string       `json:"secrets,omitempty"` // Kept.ID of what the process was given
 }
 
 // An OOM counts the processes of a slot that have run out of memory, one after another, up to the last one that has ended.

@@ -48,12 +48,14 @@ func (s Status) Running() bool { return s != Completed }
 
 // A Record holds all decisions about a topology.
 type Record struct {
-	Instance   Instance `json:"instance"`
-	Spec       Spec     `json:"spec"`
-	Artefact   Artefact `json:"artefact"`
-	Args       []string `json:"args,omitempty"` // of the program
-	Sealed     *Sealed  `json:"sealed,omitempty"`
-	Durability string   `json:"durability"` // natslog.Durability of the servers
+	Instance Instance `json:"instance"`
+	Spec     Spec     `json:"spec"`
+	Artefact Artefact `json:"artefact"`
+	Args     []string `json:"args,omitempty"` // of the program
+	Sealed   *Sealed  `json:"sealed,omitempty"`
+	// Kept are the job's secrets, unless they are just those of Sealed.
+	Kept       *Kept  `json:"kept,omitempty"`
+	Durability string `json:"durability"` // natslog.Durability of the servers
 	// TaskLogSize is the room that was asked for the topology's log, in bytes; 0 is nimbus's choice.
 	TaskLogSize int64           `json:"task_log_size,omitempty"`
 	Workers     int             `json:"workers"`         // number requested

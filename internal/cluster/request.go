@@ -428,6 +428,7 @@ type ListReply struct {
 	Topologies []Summary     `json:"topologies"`
 	Hosts      []HostSummary `json:"supervisors"`
 	Store      StoreStatus   `json:"store,omitzero"`
+	Expiries   []Expiry      `json:"expiries,omitempty"` // the nearest first
 }
 
 // MaxProblems bounds the problems that are shown of a topology.
@@ -475,6 +476,8 @@ type Description struct {
 	Build    build.Build      `json:"build,omitzero"`     // of the leading nimbus
 	Standbys []StandbyStatus  `json:"standbys,omitempty"` // in the order of the plan
 	History  *History         `json:"history,omitempty"`  // only on request; a nimbus of an earlier release has none
+	// Keeps is set by a nimbus that keeps a job's secrets, and answers VerbSecret and VerbAdopt.
+	Keeps bool `json:"keeps,omitempty"`
 }
 
 // A WorkerStatus is the state of a worker.

@@ -10,14 +10,15 @@ import (
 
 // A Cluster is the state of a nimbus, and of the cluster if it leads.
 type Cluster struct {
-	Ready bool
-	List  *cluster.ListReply // nil: it does not lead
-	NATS  *nats.Conn         // nil: not connected yet
+	Ready    bool
+	List     *cluster.ListReply // nil: it does not lead
+	NATS     *nats.Conn         // nil: not connected yet
+	Expiries []cluster.Expiry
 }
 
 // Nimbus returns the metrics of a nimbus. The leading one has those of the topologies; supervisors have those of tasks.
 func Nimbus(state func() Cluster) prometheus.Collector {
-	return collector{[]describer{processes, connections, nimbuses, clusters, topologies, taskLogs, backups}, func(to chan<- prometheus.Metric) {
+	return collector{[]describer{processes, connections, expiries, nimbuses, clusters, topologies, taskLogs, backups}, func(to chan<- prometheus.Metric) {
 		state().collect(to)
 	}}
 }
@@ -71,6 +72,7 @@ var topologies = newSet([]string{"topology"},
 
 func (c Cluster) collect(to chan<- prometheus.Metric) {
 	process{c.Ready, c.NATS}.collect(to)
+	expiries.collect(to, c.Expiries)
 	nimbuses.collect(to, &c)
 	if c.List == nil {
 		return

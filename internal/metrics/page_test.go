@@ -68,6 +68,7 @@ func (s *set[T]) table(title, where string) string {
 func tables() string {
 	return processes.table("Processes", "Every process has them.") +
 		connections.table("The connection to NATS", "Nimbus and supervisors have them.") +
+		expiries.table("Certificates and credentials", "Nimbus, supervisors and `askback server` have them.") +
 		tasks.table("Tasks", "Supervisors and local runs have them. Tuples are counted with the marks between them: ends of inputs, barriers.") +
 		standbys.table("Standbys", "The supervisor of the standby has them, and local runs.") +
 		channels.table("Channels", "Supervisors and local runs have them, for scrapes that ask for them.") +

@@ -14,18 +14,20 @@ import (
 
 // A Host is the state of a supervisor and its workers.
 type Host struct {
-	Ready   bool
-	Slots   int
-	Workers []cluster.WorkerStatus
-	NATS    *nats.Conn // nil: not connected yet
+	Ready    bool
+	Slots    int
+	Workers  []cluster.WorkerStatus
+	NATS     *nats.Conn // nil: not connected yet
+	Expiries []cluster.Expiry
 }
 
 // Supervisor returns the metrics of a supervisor and its workers, which have no port of their own.
 func Supervisor(state func() Host) prometheus.Collector {
 	var counts taskCollector
-	return collector{[]describer{processes, connections, hosts, workers, tasks, standbys}, func(to chan<- prometheus.Metric) {
+	return collector{[]describer{processes, connections, expiries, hosts, workers, tasks, standbys}, func(to chan<- prometheus.Metric) {
 		h := state()
 		process{h.Ready, h.NATS}.collect(to)
+		expiries.collect(to, h.Expiries)
 		h.collect(to, &counts)
 	}}
 }
@@ -66,7 +68,7 @@ func ofHeartbeat(m metric[*cluster.WorkerStatus]) metric[*cluster.WorkerStatus] 
 // Dev returns the metrics of a process that is nimbus and supervisor. Its readiness and its connection are those of nimbus.
 func Dev(cluster func() Cluster, host func() Host) prometheus.Collector {
 	var counts taskCollector
-	sets := []describer{processes, connections, nimbuses, clusters, topologies, taskLogs, backups, hosts, workers, tasks, standbys}
+	sets := []describer{processes, connections, expiries, nimbuses, clusters, topologies, taskLogs, backups, hosts, workers, tasks, standbys}
 	return collector{sets, func(to chan<- prometheus.Metric) {
 		cluster().collect(to)
 		host().collect(to, &counts)

@@ -17,7 +17,7 @@ func (t Trust) ReadsState(reply, token string) bool {
 		return t.Open()
 	}
 	claims, err := jwt.DecodeUserClaims(token) // checks the issuer's signature
-	return err == nil && slices.Contains(t.Accounts, claims.Issuer) &&
+	return err == nil && slices.Contains(t.Accounts, claims.Issuer) && !t.IsRevoked(claims.Subject) &&
 		strings.HasPrefix(reply, natscluster.InboxPrefix(claims.Subject)+".") &&
 		(claims.Tags.Contains(cluster.Operate.Tag()) || claims.Tags.Contains(cluster.Admin.Tag()))
 }

@@ -19,8 +19,8 @@ type Trust struct {
 	// Accounts are the public keys by which the JWTs of users are issued: the account's own, and its signing keys for
 	// people. Nimbus's signing key is not among them: it issues workers only.
 	Accounts []string
-	// Revoked are the public keys of users whose signatures count no more.
-	Revoked []string
+	// Revoked returns the public keys of the users who count no more, as they are now; nil: there are none.
+	Revoked func() []string
 	// Now, when it is not zero, is when the signer's permission must hold. Nimbus sets it when a topology is submitted;
 	// supervisors leave it zero, since a program keeps running after its user's permission has expired.
 	Now time.Time
@@ -28,6 +28,20 @@ type Trust struct {
 
 // Open reports whether everybody's artefacts are run.
 func (t Trust) Open() bool { return len(t.Accounts) == 0 }
+
+// IsRevoked reports whether the user of a public key counts no more.
+func (t Trust) IsRevoked(key string) bool {
+	return t.Revoked != nil && slices.Contains(t.Revoked(), key)
+}
+
+// TrustOf returns the trust in all users of a user's own cluster, revoked or not.
+func TrustOf(u *natscluster.User) Trust {
+	claims, err := jwt.DecodeUserClaims(u.JWT())
+	if err != nil { // an open cluster
+		return Trust{}
+	}
+	return Trust{Accounts: []string{claims.Issuer}}
+}
 
 // maxProof is the longest proof in bytes.
 const maxProof = 16 << 10
@@ -45,6 +59,16 @@ type Statement struct {
 // Of returns the statement of a record.
 func Of(r *cluster.Record) Statement {
 	return Statement{Name: r.Instance.Name(), Args: r.Args, Sealed: r.Sealed, Nonce: r.Nonce}
+}
+
+// OfDeploy returns the statement of a program.
+func OfDeploy(d cluster.Deploy) Statement {
+	return Statement{Name: d.Spec.Name, Args: d.Args, Sealed: d.Sealed, Nonce: d.Nonce}
+}
+
+// OfBox returns the statement that some secrets of a topology came with.
+func OfBox(name string, b *cluster.Box) Statement {
+	return Statement{Name: name, Args: b.Args, Sealed: b.Sealed, Nonce: b.Nonce}
 }
 
 // Sign signs an artefact with a statement, for a user. Without a user, as in an open cluster, the artefact stays unsigned.
@@ -113,8 +137,9 @@ func proven(a cluster.Artefact, name string, trust Trust) error {
 		return refuse("its proof is of another user")
 	case !slices.Contains(trust.Accounts, claims.Issuer):
 		return refuse("its signer was issued by " + claims.Issuer + ", which this cluster does not know")
-	case slices.Contains(trust.Revoked, a.Signer):
-		return refuse("its signer's credentials were revoked")
+	case trust.IsRevoked(a.Signer):
+		return fmt.Errorf("%w: %s as topology %s: its signer's credentials were revoked; \"askback adopt %[3]s\" keeps the job",
+			ErrUntrusted, short(a.SHA256), name)
 	case !claims.Tags.Contains(cluster.Operate.Tag()) && !claims.Tags.Contains(cluster.Admin.Tag()):
 		return refuse("its signer may not submit")
 	case !trust.Now.IsZero() && claims.Expires != 0 && trust.Now.Unix() >= claims.Expires:
@@ -156,12 +181,21 @@ func asBytes(args []string) [][]byte {
 
 // NameOf returns the name of the user with that public key, as a JWT of the cluster proves it, or the key.
 func (t Trust) NameOf(key, token string) string {
+	name, _ := t.User(key, token)
+	return name
+}
+
+// User is NameOf, with the end of the user's credentials; that is zero if it is not known, or there is none.
+func (t Trust) User(key, token string) (name string, expires time.Time) {
 	if len(token) == 0 || len(token) > maxProof {
-		return key
+		return key, time.Time{}
 	}
 	claims, err := jwt.DecodeUserClaims(token) // checks the issuer's signature
 	if err != nil || claims.Subject != key || claims.Name == "" || !slices.Contains(t.Accounts, claims.Issuer) {
-		return key
+		return key, time.Time{}
 	}
-	return claims.Name
+	if claims.Expires != 0 {
+		expires = time.Unix(claims.Expires, 0).UTC()
+	}
+	return claims.Name, expires
 }

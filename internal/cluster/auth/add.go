@@ -33,6 +33,11 @@ func AddUser(dir string, p natscluster.Subjects, name string, role cluster.Role,
 	return addUser(dir, File{Path: "user-" + name + ".creds", What: "for " + name + ", role " + role.String()}, person(p, name, role), validity)
 }
 
+// AddNimbus makes credentials for nimbus, in place of those that were revoked, for that time; 0 is UserValidity.
+func AddNimbus(dir string, p natscluster.Subjects, validity time.Duration) (File, error) {
+	return addUser(dir, File{Path: "nimbus.creds", What: "for nimbus"}, nimbusUser(p), validity)
+}
+
 func supervisorFile(name string) string { return "supervisor-" + name + ".creds" }
 
 func addUser(dir string, f File, u user, validity time.Duration) (File, error) {
@@ -49,7 +54,11 @@ func addUser(dir string, f File, u user, validity time.Duration) (File, error) {
 	if err != nil {
 		return File{}, err
 	}
-	if err := writeNew(filepath.Join(dir, f.Path), text); err != nil {
+	write := writeNew
+	if isRevoked(dir, f.Path) { // they are of no use any more
+		write = replace
+	}
+	if err := write(filepath.Join(dir, f.Path), text); err != nil {
 		return File{}, err
 	}
 	return f, noteIssued(dir, f.Path, text)
@@ -61,17 +70,9 @@ func Renew(dir string, validity time.Duration) ([]string, error) {
 	if validity < time.Minute || validity > caValidity {
 		return nil, fmt.Errorf("%w: validity of %v: want a minute to ten years", ErrOptions, validity)
 	}
-	cert, err := os.ReadFile(filepath.Join(dir, caFile))
+	authority, err := readAuthority(dir)
 	if err != nil {
-		return nil, fmt.Errorf("the authority's certificate: %w", err)
-	}
-	key, err := os.ReadFile(filepath.Join(dir, caKeyFile))
-	if err != nil {
-		return nil, fmt.Errorf("the authority's key, which is kept offline, is needed: %w", err)
-	}
-	authority, err := readCA(cert, key)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", dir, err)
+		return nil, err
 	}
 	old, err := filepath.Glob(filepath.Join(dir, "server-*.pem"))
 	if err != nil || len(old) == 0 {
@@ -86,6 +87,23 @@ func Renew(dir string, validity time.Duration) ([]string, error) {
 		made = append(made, names...)
 	}
 	return made, nil
+}
+
+// readAuthority reads the authority that makes the certificates of a directory.
+func readAuthority(dir string) (*ca, error) {
+	certs, err := os.ReadFile(filepath.Join(dir, caFile))
+	if err != nil {
+		return nil, fmt.Errorf("the authority's certificate: %w", err)
+	}
+	key, err := os.ReadFile(filepath.Join(dir, caKeyFile))
+	if err != nil {
+		return nil, fmt.Errorf("the authority's key, which is kept offline, is needed: %w", err)
+	}
+	authority, err := readCA(certs, key)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", dir, err)
+	}
+	return authority, nil
 }
 
 func renew(authority *ca, path string, validity time.Duration) ([]string, error) {

@@ -178,6 +178,15 @@ func person(p natscluster.Subjects, name string, role cluster.Role) user {
 
 // credentials makes a user's key, and returns the text of its credentials file, which holds for a time; 0 is for ever.
 func (u user) credentials(account nkeys.KeyPair, validity time.Duration) ([]byte, error) {
+	l, err := u.login(account, validity)
+	if err != nil {
+		return nil, err
+	}
+	return jwt.FormatUserConfig(l.JWT, []byte(l.Seed))
+}
+
+// login is credentials without the form of a file.
+func (u user) login(account nkeys.KeyPair, validity time.Duration) (cluster.Login, error) {
 	own := newPair(nkeys.CreateUser)
 	defer own.Wipe()
 	claims := jwt.NewUserClaims(own.public)
@@ -192,7 +201,7 @@ func (u user) credentials(account nkeys.KeyPair, validity time.Duration) ([]byte
 	}
 	token, err := claims.Encode(account)
 	if err != nil {
-		return nil, fmt.Errorf("%w: user %s: %w", ErrIssue, u.name, err)
+		return cluster.Login{}, fmt.Errorf("%w: user %s: %w", ErrIssue, u.name, err)
 	}
-	return jwt.FormatUserConfig(token, []byte(own.seed()))
+	return cluster.Login{JWT: token, Seed: own.seed()}, nil
 }

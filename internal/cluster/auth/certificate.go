@@ -36,10 +36,9 @@ func newCA(name string, validity time.Duration) *ca {
 
 func newKey() *ecdsa.PrivateKey { return sure(ecdsa.GenerateKey(elliptic.P256(), rand.Reader)) }
 
-// readCA reads an authority.
-func readCA(certPEM, keyPEM []byte) (*ca, error) {
-	cert, err := parseCertificate(certPEM)
-	if err != nil {
+// readCA reads the authority of a key. Its certificate may be one of several.
+func readCA(certsPEM, keyPEM []byte) (*ca, error) {
+	if _, err := parseCertificate(certsPEM); err != nil {
 		return nil, err
 	}
 	block, _ := pem.Decode(keyPEM)
@@ -47,10 +46,12 @@ func readCA(certPEM, keyPEM []byte) (*ca, error) {
 		return nil, fmt.Errorf("%w: the authority's key is no PEM", ErrCertificate)
 	}
 	key, err := x509.ParseECPrivateKey(block.Bytes)
-	if err != nil || !key.PublicKey.Equal(cert.PublicKey) {
-		return nil, fmt.Errorf("%w: the key is not the authority's", ErrCertificate)
+	for block, rest := pem.Decode(certsPEM); err == nil && block != nil; block, rest = pem.Decode(rest) {
+		if cert, err := x509.ParseCertificate(block.Bytes); err == nil && key.PublicKey.Equal(cert.PublicKey) {
+			return &ca{cert, key}, nil
+		}
 	}
-	return &ca{cert, key}, nil
+	return nil, fmt.Errorf("%w: the key is not the authority's", ErrCertificate)
 }
 
 func parseCertificate(text []byte) (*x509.Certificate, error) {

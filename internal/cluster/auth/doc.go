@@ -39,7 +39,7 @@
 // # The caller's duties
 //
 // Keep the files marked offline away from all servers. Give each file to its owner only. Renew certificates before they
-// end. An Issuer gives workers a limited time: hand them a new JWT before it is over. A service that answers requests
+// end; Rotate replaces the keys that hosts have. An Issuer gives workers a limited time: hand them a new JWT before it is over. A service that answers requests
 // must look at the reply subject first: natscluster.ValidReply.
 //
 // # Limits
@@ -55,6 +55,8 @@
 //
 // Users of an account share its connections and subscriptions: a worker's program that takes all of those for workers keeps
 // other workers from connecting, and has no effect on nimbus, supervisors and people.
+//
+// Supervisors and operators ask JetStream for programs within the cluster's account, so they can misdirect its answers.
 //
 // A JWT cannot be taken back: the permissions in it end with its time, or with the account's JWT in the servers'
 // configurations, where revocations can be put. A worker's tasks are safe from an earlier worker of the same slot by

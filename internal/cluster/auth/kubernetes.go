@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -63,7 +64,7 @@ func (r Release) Fit(o *Options, servers, supervisors int) error {
 // made for it: one for each role, with the files of that role. People's credentials and the offline
 // keys are in none.
 //
-// Their type names the authority. Kubernetes never changes a Secret's type, so it refuses to replace
+// Their type names the first authority. Kubernetes never changes a Secret's type, so it refuses to replace
 // the keys of a cluster with those of another Init.
 func Secrets(dir string) ([]byte, error) {
 	text, err := os.ReadFile(filepath.Join(dir, releaseFile))
@@ -80,6 +81,10 @@ func Secrets(dir string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	first, err := os.ReadFile(filepath.Join(dir, cmp.Or(roles["server"][firstCAFile], caFile)))
+	if err != nil {
+		return nil, fmt.Errorf("the Secret %s-server: %w", r.Name, err)
+	}
 	var secrets []any
 	for _, role := range []string{"server", "nimbus", "supervisor"} {
 		data := map[string][]byte{}
@@ -90,7 +95,7 @@ func Secrets(dir string) ([]byte, error) {
 		}
 		secrets = append(secrets, map[string]any{
 			"apiVersion": "v1", "kind": "Secret", "data": data,
-			"type":     fmt.Sprintf("askback/keys-of-cluster-%.4x", sha256.Sum256(data[caFile])),
+			"type":     fmt.Sprintf("askback/keys-of-cluster-%.4x", sha256.Sum256(first)),
 			"metadata": map[string]string{"namespace": r.Namespace, "name": r.Name + "-" + role},
 		})
 	}
@@ -107,6 +112,9 @@ func (r Release) files(dir string) (map[string]map[string]string, error) {
 		}
 	}
 	add("server", caFile)
+	if _, err := os.Stat(filepath.Join(dir, firstCAFile)); err == nil {
+		add("server", firstCAFile)
+	}
 	add("nimbus", caFile, trustFile, "nimbus.creds", issuerOfFile)
 	add("supervisor", caFile, trustFile, secretsFile)
 

@@ -92,6 +92,9 @@ func ParseServer(text string) (Server, error) {
 // UserValidity is how long credentials hold unless another time is given.
 const UserValidity = 365 * 24 * time.Hour
 
+// CertificateValidity is the same for the certificates of servers.
+const CertificateValidity = 365 * 24 * time.Hour
+
 // Limits of Options.
 const (
 	maxServers = 99
@@ -106,7 +109,7 @@ const (
 // normalize applies the defaults and validates.
 func (o *Options) normalize(dir string) error {
 	o.Prefix = cmp.Or(o.Prefix, natscluster.DefaultPrefix)
-	o.Validity = cmp.Or(o.Validity, 365*24*time.Hour)
+	o.Validity = cmp.Or(o.Validity, CertificateValidity)
 	o.UserValidity = cmp.Or(o.UserValidity, UserValidity)
 	o.MaxPayload = cmp.Or(o.MaxPayload, 1<<20)
 	o.MaxConnections = cmp.Or(o.MaxConnections, 4096)

@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -28,17 +27,12 @@ var ErrUnknownUser = errors.New("no such credentials")
 // Revoke revokes the credentials of a file such as user-alice.creds, by that name with or without ".creds", or by the public key of
 // a user. All credentials that were made under the name are revoked; those that are made later hold. It writes the revocation into
 // the account's JWT in the configuration of each server and into the file trust, and returns the names of these files. The servers
-// take it over when they are reloaded (SIGHUP), nimbus and supervisors when they are restarted.
+// take it over when they are reloaded (SIGHUP), nimbus and supervisors at once.
 func Revoke(dir, who string, now time.Time) (changed []string, err error) {
 	keys, err := issuedTo(dir, strings.TrimSuffix(who, ".creds"))
 	if err != nil {
 		return nil, err
 	}
-	operator, err := readKey(dir, operatorFile, "the operator's key")
-	if err != nil {
-		return nil, err
-	}
-	defer operator.Wipe()
 	account, err := readKey(dir, accountFile, "the account's key")
 	if err != nil {
 		return nil, err
@@ -48,17 +42,21 @@ func Revoke(dir, who string, now time.Time) (changed []string, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", ErrIssue, accountFile, err)
 	}
-	configurations, err := filepath.Glob(filepath.Join(dir, "server-*.conf"))
-	if err != nil || len(configurations) == 0 {
-		return nil, fmt.Errorf("no server-*.conf in %s: copy the servers' configurations there first", dir)
-	}
-	for _, path := range configurations {
-		if err := revokeIn(path, public, keys, operator, now); err != nil {
-			return changed, err
+	changed, err = editAccounts(dir, map[string]func(*jwt.AccountClaims){public: func(c *jwt.AccountClaims) {
+		for _, key := range keys {
+			c.RevokeAt(key, now)
 		}
-		changed = append(changed, filepath.Base(path))
+	}})
+	if err != nil {
+		return changed, err
 	}
 	return append(changed, trustFile), distrust(dir, keys)
+}
+
+// Revoked returns the public keys that a directory has revoked.
+func Revoked(dir string) ([]string, error) {
+	_, revoked, err := ReadTrust(filepath.Join(dir, trustFile))
+	return revoked, err
 }
 
 // issuedTo returns the public keys of a name, or of a key itself.
@@ -112,35 +110,6 @@ func readKey(dir, file, what string) (nkeys.KeyPair, error) {
 	return pair, nil
 }
 
-// preloaded finds the JWT of an account in a server's configuration.
-func preloaded(account string) *regexp.Regexp {
-	return regexp.MustCompile(`(?m)^(\s*` + regexp.QuoteMeta(account) + `: ")([^"]+)(")`)
-}
-
-// revokeIn revokes keys in the configuration of a server.
-func revokeIn(path, account string, keys []string, operator nkeys.KeyPair, now time.Time) error {
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return fmt.Errorf("credentials: %w", err)
-	}
-	found := preloaded(account).FindSubmatchIndex(text)
-	if found == nil {
-		return fmt.Errorf("%s has no JWT of account %s: it is not a configuration that \"askback auth init\" has made with these keys", path, account)
-	}
-	claims, err := jwt.DecodeAccountClaims(string(text[found[4]:found[5]]))
-	if err != nil {
-		return fmt.Errorf("%s: the JWT of account %s: %w", path, account, err)
-	}
-	for _, key := range keys {
-		claims.RevokeAt(key, now)
-	}
-	token, err := claims.Encode(operator)
-	if err != nil {
-		return fmt.Errorf("%w: account: %w", ErrIssue, err)
-	}
-	return replace(path, append(append(bytes.Clone(text[:found[4]]), token...), text[found[5]:]...))
-}
-
 // revokedPrefix begins a line of the file trust that names a user whose signature counts no more.
 const revokedPrefix = "revoked "
 
@@ -152,6 +121,9 @@ func distrust(dir string, keys []string) error {
 		return fmt.Errorf("trust: %w", err)
 	}
 	for _, key := range keys {
+		if len(text) > 0 && !bytes.HasSuffix(text, []byte("\n")) {
+			text = append(text, '\n')
+		}
 		if line := revokedPrefix + key + "\n"; !bytes.Contains(text, []byte(line)) {
 			text = append(text, line...)
 		}
@@ -192,7 +164,7 @@ func RenewUsers(dir string, validity time.Duration, now time.Time) (made []strin
 	if validity < time.Minute || validity > caValidity {
 		return nil, fmt.Errorf("%w: validity of %v: want a minute to ten years", ErrOptions, validity)
 	}
-	_, revoked, err := ReadTrust(filepath.Join(dir, trustFile))
+	revoked, err := Revoked(dir)
 	if err != nil {
 		return nil, err
 	}

@@ -119,7 +119,7 @@ func TestRevoke(t *testing.T) {
 	if err != nil || len(revoked) != 3 {
 		t.Errorf("trust: %v, %v", revoked, err)
 	}
-	if err := artefact.Verify(a, statement, artefact.Trust{Accounts: accounts, Revoked: revoked}); !errors.Is(err, artefact.ErrUntrusted) {
+	if err := artefact.Verify(a, statement, artefact.Trust{Accounts: accounts, Revoked: func() []string { return revoked }}); !errors.Is(err, artefact.ErrUntrusted) {
 		t.Errorf("her program: %v", err)
 	}
 	if _, err := auth.AddUser(y.dir, p, "alice", cluster.Operate, 0); err != nil {

@@ -21,7 +21,11 @@ func (c *Client) Restore(ctx context.Context, r *cluster.Record, s Submission, c
 	if s.Path != "" {
 		choices.Restore = true
 		m.s.Name, m.s.Resume, m.s.move.Upgrade, m.s.move.Choices = r.Spec.Name, true, true, choices
-		err := m.describe(ctx) // reads the secrets
+		d, err := c.Describe(ctx, r.Spec.Name)
+		if err == nil {
+			m.s.keepSecrets(d)
+			err = m.describe(ctx) // reads the secrets
+		}
 		if err == nil {
 			err = m.keep(ctx, r)
 		}

@@ -45,6 +45,10 @@ type Submission struct {
 	// Progress is called with the number of uploaded bytes of the program. It may be nil.
 	Progress func(done, all int64)
 
+	// Tell is called with what the user should know of the secrets that are not given again. It may be nil.
+	Tell func(string)
+
+	kept   []string              // the job's secrets that Secrets does not replace
 	move   cluster.SubmitRequest // the fields that a Move sets
 	spec   *cluster.Spec         // see describe
 	values cluster.Secrets       // likewise
@@ -52,14 +56,19 @@ type Submission struct {
 
 // Submit connects to a cluster and submits a program; see Client.Submit.
 func Submit(ctx context.Context, conn *natscluster.Connection, s Submission) (*cluster.Record, error) {
-	if err := s.describe(ctx, cluster.Launch{}); err != nil {
-		return nil, err
+	if !s.Resume { // a fault of the program shows without a cluster
+		if err := s.describe(ctx, cluster.Launch{}); err != nil {
+			return nil, err
+		}
 	}
 	c, err := Dial(Options{Connection: *conn, Name: "askback submit", Timeout: s.Timeout})
 	if err != nil {
 		return nil, err
 	}
 	defer c.Close()
+	if s.Resume {
+		return c.Submit(ctx, s)
+	}
 	return c.submit(ctx, s)
 }
 
@@ -67,10 +76,32 @@ func Submit(ctx context.Context, conn *natscluster.Connection, s Submission) (*c
 // run. It returns the record that nimbus has written. A refusal is a *cluster.RequestError, of CodeConflict if a topology
 // of that name exists.
 func (c *Client) Submit(ctx context.Context, s Submission) (*cluster.Record, error) {
-	if err := s.describe(ctx, cluster.Launch{}); err != nil {
+	describe := func() error { return s.describe(ctx, cluster.Launch{}) }
+	if s.Resume {
+		describe = func() error { return c.describeResumed(ctx, &s) }
+	}
+	if err := describe(); err != nil {
 		return nil, err
 	}
 	return c.submit(ctx, s)
+}
+
+// describeResumed describes a program that goes on with a job, and so with that job's secrets.
+func (c *Client) describeResumed(ctx context.Context, s *Submission) error {
+	if s.Name == "" { // the program names the job
+		if err := s.describe(ctx, cluster.Launch{}); err != nil {
+			return fmt.Errorf("%w\nif it lacks a secret that the job has, name the job with --name", err)
+		}
+	}
+	if d, err := c.Describe(ctx, s.Name); err == nil {
+		s.keepSecrets(d)
+	} else if cluster.CodeOf(err) != cluster.CodeNotFound { // the submission words that refusal
+		return err
+	}
+	if s.spec != nil && len(s.kept) == 0 {
+		return nil
+	}
+	return s.describe(ctx, cluster.Launch{})
 }
 
 // describe reads the secrets, once, and runs the program for its Spec, which gets the submission's name.
@@ -80,9 +111,9 @@ func (s *Submission) describe(ctx context.Context, launch cluster.Launch) (err e
 			return err
 		}
 	}
-	launch.Secrets = s.values
+	launch.Secrets = s.secretsToDescribe()
 	if s.spec, err = SpecOf(ctx, s.Path, s.Args, launch); err != nil {
-		return err
+		return s.blameKept(err)
 	}
 	s.Name = cmp.Or(s.Name, s.spec.Name)
 	s.spec.Name = s.Name

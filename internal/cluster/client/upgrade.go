@@ -50,6 +50,7 @@ func (c *Client) PlanUpgrade(ctx context.Context, s Submission, choices savepoin
 		return nil, blind
 	}
 	s.Resume, s.move.Upgrade, s.move.Choices = true, true, choices
+	s.keepSecrets(d)
 	m := &Move{s: s, state: state}
 	if err := m.describe(ctx); err != nil {
 		return nil, err
@@ -75,7 +76,7 @@ func (m *Move) keep(ctx context.Context, r *cluster.Record) error {
 		return nil
 	}
 	// A Spec lists operators, into which steps are fused. Compared with no state at all, each step is added.
-	own, err := SpecOf(ctx, m.s.Path, m.s.Args, cluster.Launch{Secrets: m.s.values, State: &savepoint.Manifest{}})
+	own, err := SpecOf(ctx, m.s.Path, m.s.Args, cluster.Launch{Secrets: m.s.secretsToDescribe(), State: &savepoint.Manifest{}})
 	if err != nil {
 		return err
 	}

@@ -8,10 +8,13 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/askback/askback/internal/base/reread"
+	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/artefact"
 	"github.com/askback/askback/internal/cluster/auth"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/settings"
+	"github.com/askback/askback/msgid"
 )
 
 // AddConnection adds the settings of the NATS connection. They are the same for all programs.
@@ -34,9 +37,8 @@ func (h *common) resolve(c *natscluster.Connection, logs io.Writer) (log *zap.Lo
 	if log, err = NewLogger(h.level, h.format, logs); err != nil {
 		return nil, t, err
 	}
-	warnOfEnd(log, c)
 	if h.trust != "" {
-		t.Accounts, t.Revoked, err = auth.ReadTrust(h.trust)
+		t, err = readTrust(log, h.trust)
 	} else if c.Creds != "" {
 		err = errTrust
 	}
@@ -44,7 +46,7 @@ func (h *common) resolve(c *natscluster.Connection, logs io.Writer) (log *zap.Lo
 }
 
 // issuer reads the key that signs workers' permissions; nil in an open cluster.
-func issuer(c *natscluster.Connection, path string) (*auth.Issuer, error) {
+func issuer(log *zap.Logger, c *natscluster.Connection, path string) (*reread.File[*auth.Issuer], error) {
 	if path == "" {
 		if c.Creds != "" {
 			return nil, errors.New(`--creds without --issuer: name the file issuer.json that "askback auth init" has made, by which workers get their permissions`)
@@ -58,18 +60,40 @@ func issuer(c *natscluster.Connection, path string) (*auth.Issuer, error) {
 	if user.Key() == "" {
 		return nil, fmt.Errorf("--issuer without --creds: an open cluster has no permissions")
 	}
-	return auth.ReadIssuer(path, c.Subjects())
+	read := func(path string) (*auth.Issuer, error) { return auth.ReadIssuer(path, c.Subjects()) }
+	return reread.Open(path, read, reread.Logged(log, path))
 }
 
-// soon is how long before the end of credentials a program warns of it at its start.
-const soon = 30 * 24 * time.Hour
+// A liveIssuer signs with the keys that its file has now.
+type liveIssuer struct{ *reread.File[*auth.Issuer] }
 
-// warnOfEnd warns of credentials that end soon. Those that cannot be read are reported elsewhere.
-func warnOfEnd(log *zap.Logger, c *natscluster.Connection) {
-	user, err := c.User()
-	if err != nil || user.Expires().IsZero() || time.Until(user.Expires()) > soon {
-		return
+// IssueWorker implements nimbus.Issuer.
+func (l liveIssuer) IssueWorker(
+	key string, slot cluster.WorkerSlot, tasks []msgid.Alias, from cluster.Instance, ttl time.Duration, savepoints ...string,
+) (string, error) {
+	return l.Get().IssueWorker(key, slot, tasks, from, ttl, savepoints...)
+}
+
+// IssueJournal implements nimbus.Issuer.
+func (l liveIssuer) IssueJournal(
+	key string, slot cluster.WorkerSlot, owner, source string, ttl time.Duration,
+) (string, error) {
+	return l.Get().IssueJournal(key, slot, owner, source, ttl)
+}
+
+// readTrust reads the file trust. Later revocations in it count at once.
+func readTrust(log *zap.Logger, path string) (artefact.Trust, error) {
+	accounts, _, err := auth.ReadTrust(path)
+	if err != nil {
+		return artefact.Trust{}, err
 	}
-	log.Warn(`the credentials end soon: replace the file by one that "askback auth renew" has made; a running program takes it over`,
-		zap.String("file", c.Creds), zap.Time("end", user.Expires()))
+	read := func(path string) ([]string, error) {
+		_, revoked, err := auth.ReadTrust(path)
+		return revoked, err
+	}
+	revoked, err := reread.Open(path, read, reread.Logged(log, path))
+	if err != nil {
+		return artefact.Trust{}, err
+	}
+	return artefact.Trust{Accounts: accounts, Revoked: revoked.Get}, nil
 }

@@ -71,7 +71,7 @@ func DevMetrics(n *nimbus.Nimbus, s *supervisor.Supervisor) http.Handler {
 func clusterOf(n *nimbus.Nimbus) func() metrics.Cluster {
 	return func() metrics.Cluster {
 		h := n.Health(context.Background()) // it bounds its time
-		return metrics.Cluster{Ready: h.Reason == "", List: h.List, NATS: h.NATS}
+		return metrics.Cluster{Ready: h.Reason == "", List: h.List, NATS: h.NATS, Expiries: n.Expiries()}
 	}
 }
 
@@ -87,7 +87,7 @@ func supervisorMetrics(s *supervisor.Supervisor) http.Handler {
 func hostOf(s *supervisor.Supervisor) func() metrics.Host {
 	return func() metrics.Host {
 		h := s.Health()
-		return metrics.Host{Ready: h.Reason == "", Slots: h.Host.Host.Slots, Workers: h.Workers, NATS: h.NATS}
+		return metrics.Host{Ready: h.Reason == "", Slots: h.Host.Host.Slots, Workers: h.Workers, NATS: h.NATS, Expiries: s.Expiries()}
 	}
 }
 

@@ -71,23 +71,25 @@ func (n *nimbusProgram) run(ctx context.Context, logs io.Writer) (err error) {
 		return Usage(err)
 	}
 	capacity.Follow()
+	defer announce(ctx, n.Log, n.Expiries)()
 	answers, close := Answers(program, n.Connection)
 	defer close()
 	return n.serve(ctx, answers, func() bool { return program.Health(ctx).Reason == "" }, program.Run)
 }
 
 // program makes the program of the settings. An error is one of these.
-func (n *nimbusProgram) program(logs io.Writer) (_ *nimbus.Nimbus, err error) {
+func (n *nimbusProgram) program(logs io.Writer) (made *nimbus.Nimbus, err error) {
 	if n.Log, n.Trust, err = n.resolve(&n.Connection, logs); err != nil {
 		return nil, err
 	}
-	issuer, err := issuer(&n.Connection, n.issuer)
+	issuer, err := issuer(n.Log, &n.Connection, n.issuer)
 	if err != nil {
 		return nil, err
 	}
-	if issuer != nil { // a nil *auth.Issuer would not be a nil nimbus.Issuer
-		n.Issuer = issuer
-		n.SyncInterval = cmp.Or(n.SyncInterval, issuer.SyncInterval())
+	if issuer != nil {
+		n.Issuer = liveIssuer{issuer}
+		n.SyncInterval = cmp.Or(n.SyncInterval, issuer.Get().SyncInterval())
 	}
+	n.Expiries = n.ownExpiries(n.Log, n.Connection, func() string { return "nimbus " + made.Name() })
 	return nimbus.New(n.Config)
 }

@@ -81,12 +81,13 @@ func (s *supervisorProgram) run(ctx context.Context, logs io.Writer) (err error)
 	if err != nil {
 		return Usage(err)
 	}
+	defer announce(ctx, s.Log, s.Expiries)()
 	answers := probe.Handlers{Ready: supervisorReady(program), Metrics: supervisorMetrics(program)}
 	return s.serve(ctx, answers, func() bool { return program.Health().Reason == "" }, program.Run)
 }
 
 // program makes the program of the settings. An error is one of these.
-func (s *supervisorProgram) program(logs io.Writer) (_ *supervisor.Supervisor, err error) {
+func (s *supervisorProgram) program(logs io.Writer) (made *supervisor.Supervisor, err error) {
 	if s.Log, s.Trust, err = s.resolve(&s.Connection, logs); err != nil {
 		return nil, err
 	}
@@ -106,6 +107,7 @@ func (s *supervisorProgram) program(logs io.Writer) (_ *supervisor.Supervisor, e
 	default:
 		s.WorkerMemory = int64(s.workerMemory)
 	}
+	s.Expiries = s.ownExpiries(s.Log, s.Connection, func() string { return "supervisor " + made.Name() })
 	return supervisor.New(s.Config)
 }
 

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net"
 	"net/url"
-	"os"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -184,6 +183,9 @@ func (c *Connection) Options(u *User) ([]nats.Option, error) {
 			}
 		}
 		options = append(options, nats.Secure(config))
+		if c.CA != "" {
+			options = append(options, c.roots(pem))
+		}
 	}
 	if u.Key() != "" {
 		options = append(options,
@@ -221,11 +223,7 @@ func (c *Connection) authority() ([]byte, error) {
 	if c.CA == "" {
 		return c.CAPEM, nil
 	}
-	pem, err := os.ReadFile(c.CA)
-	if err != nil {
-		return nil, fmt.Errorf("%w: the authority's certificate: %w", ErrCredentials, err)
-	}
-	return pem, nil
+	return ReadAuthority(c.CA)
 }
 
 // Connect connects to NATS for control messages. A lost connection is restored for as long as it takes; if the first

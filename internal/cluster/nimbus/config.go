@@ -49,6 +49,8 @@ type Config struct {
 	Trust artefact.Trust
 	// Issuer gives workers their permissions; nil in an open cluster.
 	Issuer Issuer
+	// Expiries returns the ends of its own files; nil: it has none.
+	Expiries func() []cluster.Expiry
 	// LoginFor is how long a worker's permissions hold before it must renew them; default 24 h.
 	LoginFor time.Duration
 	Log      *zap.Logger // default: no log

@@ -31,6 +31,8 @@ type Nimbus struct {
 	barred  atomic.Pointer[barred]    // why no nimbus could lead; nil: there was no reason yet
 	probing sync.Mutex                // one Health at a time: a flood of them takes one place in the loop's queue
 
+	expiries expiries
+
 	editing sync.Mutex // held while the settings of a task log are read and written back
 }
 
@@ -65,6 +67,7 @@ func (n *Nimbus) Run(ctx context.Context) error {
 	}
 	events := natscluster.NewEventQueue(nc, n.subjects)
 	defer routine.Start(context.WithoutCancel(ctx), events.Run)()
+	defer routine.Start(ctx, func(ctx context.Context) { n.watchCertificates(ctx, nc, user) })()
 	var said complaint
 	endRefusal := func() {}
 	defer func() { endRefusal() }()

@@ -30,6 +30,7 @@ func (t *term) rebalance(ctx context.Context, who sender, q *cluster.RebalanceRe
 func (t *term) list(context.Context, sender, *struct{}) (*cluster.ListReply, error) {
 	l := t.Core.List(time.Now())
 	l.Leader, l.Epoch, l.Build, l.Store = t.cfg.Name, t.bucket.Epoch(), build.Current(), t.store
+	l.Expiries = cluster.Earliest(l.Expiries, t.Expiries())
 	return l, nil
 }
 

@@ -72,6 +72,8 @@ func (t *term) endpoints() []endpoint {
 		user(cluster.Operate, cluster.VerbSavepoint, handle(t, maxRequest, byLoop(t.Savepoint))),
 		user(cluster.Operate, cluster.VerbRollback, handle(t, maxRequest, byLoop(t.Rollback))),
 		user(cluster.Operate, cluster.VerbRestore, handle(t, maxRequest, byLoop(t.Restore))),
+		user(cluster.Operate, cluster.VerbSecret, handle(t, maxSubmit, answering(t.secret))),
+		user(cluster.Operate, cluster.VerbAdopt, handle(t, maxRequest, answering(t.adopt))),
 		user(cluster.Operate, cluster.VerbRestart, handle(t, maxRequest, t.restart)),
 		user(cluster.Operate, cluster.VerbSkip, handle(t, maxRequest, byLoop(t.Skip))),
 		user(cluster.Operate, cluster.VerbLevel, handle(t, maxRequest, byLoop(t.Level))),
@@ -120,7 +122,11 @@ func (t *term) senderOf(req micro.Request) sender {
 		return sender{"", ""}
 	}
 	key := parts[4]
-	return sender{key, t.cfg.Trust.NameOf(key, req.Headers().Get(natscluster.UserHeader))}
+	name, expires := t.cfg.Trust.User(key, req.Headers().Get(natscluster.UserHeader))
+	if !expires.IsZero() {
+		t.expiries.noteUser(key, cluster.Expiry{Kind: cluster.OfCredentials, Name: "user " + name, At: expires})
+	}
+	return sender{key, name}
 }
 
 // isWorker reports whether the subject of a request is that of a worker.
@@ -174,6 +180,10 @@ func handle[Q any](t *term, most int, decide decision[Q]) micro.Handler {
 			return
 		}
 		who, lane := t.senderOf(req), ""
+		if len(who) == 2 && t.cfg.Trust.IsRevoked(who.key()) { // its server has not taken the revocation over yet
+			r.send(nil, cluster.CodeConflict.Errorf("the credentials of %s are revoked", who.name()))
+			return
+		}
 		if isWorker(req.Subject()) {
 			lane = req.Subject()
 		}

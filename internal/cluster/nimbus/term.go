@@ -83,7 +83,7 @@ func newTerm(n *Nimbus, nc *nats.Conn, js jetstream.JetStream, bucket cluster.Wr
 // newLoop returns the loop of a term, whose long operations end with ctx.
 func (t *term) newLoop(ctx context.Context) *loop.Loop {
 	return loop.New(loop.Config{
-		Core:       core.Config{Detection: t.cfg.Detection, Grace: t.cfg.grace()},
+		Core:       core.Config{Detection: t.cfg.Detection, Grace: t.cfg.grace(), Revoked: t.cfg.Trust.IsRevoked},
 		Durability: string(t.cfg.Durability), Writer: writer{t.bucket, t}, Now: time.Now, Publish: t.publish,
 		Depose: func(err error) { t.depose(err) },
 		NotWritten: func(err error) {

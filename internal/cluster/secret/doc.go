@@ -11,6 +11,6 @@
 // # Caveats
 //
 // Each supervisor can open the secrets of all topologies: it may be told to run any of them. The box holds the use that the
-// secrets are for, so nobody can submit another program, or the same one with other arguments, with a box that was copied
-// from a record. It does not prove who has sealed it.
+// secrets are for, so nobody can submit another job with a box that was copied from a record. Within a job, nimbus keeps a
+// box for later programs: see cluster.Kept. A box does not prove who has sealed it; the signature beside it does.
 package secret

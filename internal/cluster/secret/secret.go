@@ -30,6 +30,11 @@ type Use struct {
 	Args     []string `json:"args"`
 }
 
+// UseOf returns what a box of a topology was sealed for.
+func UseOf(topology string, b *cluster.Box) Use {
+	return Use{Topology: topology, SHA256: b.Artefact.SHA256, Args: b.Args}
+}
+
 func (u *Use) is(v *Use) bool {
 	return u.Topology == v.Topology && u.SHA256 == v.SHA256 && slices.Equal(u.Args, v.Args)
 }
@@ -75,7 +80,7 @@ func Seal(public string, use Use, values map[string][]byte) (*cluster.Sealed, er
 		return nil, fmt.Errorf("seal: %w", err)
 	}
 	defer pair.Wipe()
-	sealed := &cluster.Sealed{Names: slices.Sorted(maps.Keys(values))}
+	sealed := &cluster.Sealed{Names: slices.Sorted(maps.Keys(values)), For: public}
 	text, err := json.Marshal(content{use, values})
 	if err == nil {
 		sealed.Box, err = pair.Seal(text, public)
@@ -87,51 +92,6 @@ func Seal(public string, use Use, values map[string][]byte) (*cluster.Sealed, er
 		return nil, fmt.Errorf("seal: %w", err)
 	}
 	return sealed, sealed.Check()
-}
-
-// An Opener opens secrets. It does not print its seed.
-type Opener struct {
-	pair func() (nkeys.KeyPair, error) // a function, so that the seed is in no field that something prints
-}
-
-// ReadOpener reads the file secrets.seed that "askback auth init" makes.
-func ReadOpener(path string) (*Opener, error) {
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return nil, fmt.Errorf("key: %w", err)
-	}
-	seed := bytes.TrimSpace(text)
-	o := &Opener{pair: func() (nkeys.KeyPair, error) { return nkeys.FromCurveSeed(seed) }}
-	pair, err := o.pair()
-	if err != nil {
-		return nil, fmt.Errorf("%w: %s is not the file secrets.seed of \"askback auth init\"", ErrKey, path)
-	}
-	pair.Wipe()
-	return o, nil
-}
-
-// String keeps the seed out of logs and errors.
-func (o *Opener) String() string { return "opener of secrets" }
-
-// GoString is String.
-func (o *Opener) GoString() string { return o.String() }
-
-// Open returns the values by name, if they are for that use.
-func (o *Opener) Open(s *cluster.Sealed, use Use) (map[string][]byte, error) {
-	pair, err := o.pair()
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrKey, err)
-	}
-	defer pair.Wipe()
-	text, err := pair.Open(s.Box, s.Key)
-	var c content
-	if err != nil || json.Unmarshal(text, &c) != nil {
-		return nil, fmt.Errorf("%w: the secrets of %s were sealed with another cluster's secrets.pub", ErrSealed, use.Topology)
-	}
-	if !c.Use.is(&use) {
-		return nil, fmt.Errorf("%w: the secrets of %s were sealed for another topology, program or arguments", ErrSealed, use.Topology)
-	}
-	return c.Values, nil
 }
 
 // maxSecret bounds a secret in bytes. A key or a chain of certificates is shorter.

@@ -70,6 +70,8 @@ type Config struct {
 	// SecretsKey is the file with the seed that opens the secrets of topologies. Without it, topologies that have secrets
 	// are not started here.
 	SecretsKey string
+	// Expiries returns the ends of its own files; nil: it has none.
+	Expiries func() []cluster.Expiry
 	// MaxLog is how long a worker's output becomes before it is rotated, in bytes; default 10 MiB.
 	MaxLog int64
 	// LogFiles is how many rotated files of a worker are kept; default 4.

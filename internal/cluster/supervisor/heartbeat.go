@@ -22,6 +22,7 @@ import (
 func (s *Supervisor) sendHeartbeats(ctx context.Context) {
 	for {
 		next := time.After(beat.Within(cluster.HeartbeatEvery))
+		s.shareAuthority()
 		text, err := json.Marshal(s.heartbeat())
 		if err == nil {
 			err = s.nc.Publish(s.subjects.HostHeartbeat(s.cfg.Name), text) // the next one repeats it
@@ -51,10 +52,19 @@ func (s *Supervisor) sendKeepalives(ctx context.Context) {
 
 func (s *Supervisor) heartbeat() *cluster.HostHeartbeat {
 	b := &cluster.HostHeartbeat{Name: s.cfg.Name, Runtime: cluster.Runtime, Started: s.started, Workers: []cluster.Process{}, Handovers: true, Standbys: true, Parks: true}
+	b.Keeps, b.SecretsKeys, b.Expiries = true, s.keys.secretsKeys(), s.Expiries()
 	for _, w := range s.workers() {
 		b.Workers = append(b.Workers, *w.Process)
 	}
 	return b
+}
+
+// Expiries returns the ends of the supervisor's own files.
+func (s *Supervisor) Expiries() []cluster.Expiry {
+	if s.cfg.Expiries == nil {
+		return nil
+	}
+	return s.cfg.Expiries()
 }
 
 // workers returns the state of all slots that are in use, sorted.

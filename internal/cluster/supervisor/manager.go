@@ -32,11 +32,12 @@ type workerManager struct {
 	exits      chan exit
 	answers    chan offerAnswer
 
-	core  *core.Manager   // decides
-	work  context.Context // of helpers; ends with manage
-	login *login          // nil: none yet, or an open cluster
-	path  string          // of the program that was prepared
-	run   *run            // nil: no process
+	core   *core.Manager   // decides
+	work   context.Context // of helpers; ends with manage
+	login  *login          // nil: none yet, or an open cluster
+	path   string          // of the program that was prepared
+	run    *run            // nil: no process
+	opened uint64          // keys.opened, as it was seen last
 
 	spare     *spare      // nil: none
 	spares    chan *spare // one that was being started; nil: it could not be
@@ -101,6 +102,10 @@ func (m *workerManager) manage(ctx context.Context) {
 	for {
 		if m.run != nil {
 			m.keepRelay()
+		}
+		if n := m.keys.opened.Load(); n != m.opened {
+			m.opened = n
+			m.core.Unblock()
 		}
 		m.keepSpare(time.Now())
 		m.core.Step(time.Now())

@@ -14,7 +14,7 @@ import (
 
 	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/cluster"
-	"github.com/askback/askback/internal/cluster/secret"
+	"github.com/askback/askback/internal/cluster/artefact"
 	"github.com/askback/askback/internal/cluster/supervisor/core"
 )
 
@@ -25,7 +25,7 @@ type savedProcess struct {
 	Boot     string    `json:"boot"` // run of the system
 	SHA256   string    `json:"sha256"`
 	Args     []string  `json:"args,omitempty"`
-	Secrets  string    `json:"secrets,omitempty"` // cluster.Sealed.ID
+	Secrets  string    `json:"secrets,omitempty"` // cluster.Kept.ID
 	Started  time.Time `json:"started"`
 	Restarts int       `json:"restarts"`
 	Need     need      `json:"need"`
@@ -62,7 +62,7 @@ func (m slotEnv) Start(w *core.Desired, a *cluster.Assignment) (core.Run, error)
 	path := m.path
 	m.path, m.spareless = "", false // it is checked again for the next
 	r := &run{}
-	r.saved = savedProcess{Boot: m.boot, SHA256: w.Record.Artefact.SHA256, Args: w.Record.Args, Secrets: w.Record.Sealed.ID(), Started: time.Now().Round(0), Restarts: m.core.Restarts(), Need: m.need(w), Other: m.other}
+	r.saved = savedProcess{Boot: m.boot, SHA256: w.Record.Artefact.SHA256, Args: w.Record.Args, Secrets: w.Record.Secrets().ID, Started: time.Now().Round(0), Restarts: m.core.Restarts(), Need: m.need(w), Other: m.other}
 	if err := m.exec(r, w, a, path); permanent(err) {
 		return core.Run{}, core.PermanentError{Err: err}
 	} else if err != nil {
@@ -205,25 +205,19 @@ func (m *workerManager) startProcess(saved *savedProcess, limit need, path strin
 	return p, nil
 }
 
-// openSecrets returns the secrets of a topology. They are kept nowhere.
-func (m *workerManager) openSecrets(r *cluster.Record) (cluster.Secrets, error) {
-	if r.Sealed == nil {
-		return nil, nil
-	}
-	if m.secrets == nil {
-		return nil, fmt.Errorf("topology %s has secrets, and supervisor %s has no --secrets-key to open them", r.Instance.Name(), m.cfg.Name)
-	}
-	return m.secrets.Open(r.Sealed, secret.Use{Topology: r.Instance.Name(), SHA256: r.Artefact.SHA256, Args: r.Args})
-}
-
 // launch is the first input of the process. No other place has the login, nor the opened secrets.
 func (m *workerManager) launch(w *core.Desired, o *cluster.Assignment) ([]byte, error) {
 	r := w.Record
+	// A spare process may have been checked before its signer was revoked.
+	if err := artefact.Verify(r.Artefact, artefact.Of(r), m.cfg.Trust); err != nil {
+		return nil, err
+	}
 	l := &cluster.Launch{
-		Slot: m.slot, Prefix: string(m.subjects), Servers: m.servers, CA: m.authority, Spec: r.Spec, Assignment: *o,
+		Slot: m.slot, Prefix: string(m.subjects), Servers: m.servers, Spec: r.Spec, Assignment: *o,
 		Job: r.Job, History: r.History, Parallel: r.Parallel, Rescaled: r.Rescaled, From: r.From,
 		Durability: r.Durability, Runtime: cluster.Runtime, Detection: m.Detection(), StopWait: m.cfg.StopWait,
 	}
+	l.CA, l.CAFile = m.shareAuthority()
 	if m.login != nil {
 		l.Login = m.login.user()
 	}

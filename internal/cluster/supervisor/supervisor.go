@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -21,7 +20,6 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/artefact"
 	"github.com/askback/askback/internal/cluster/natscluster"
-	"github.com/askback/askback/internal/cluster/secret"
 	"github.com/askback/askback/internal/cluster/supervisor/core"
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/internal/transport/natscheck"
@@ -35,21 +33,20 @@ type Supervisor struct {
 	owner    *owner
 	limits   *limiter
 	boot     string
-	secrets  *secret.Opener // nil: topologies with secrets are not started
+	keys     keys
 	started  time.Time
 	pulse    core.Pulse
 	detects  atomic.Int64 // the detection time in ns
 	probed   probed
 
 	// Fields of one Run.
-	user      *natscluster.User
-	nc        *nats.Conn
-	servers   string
-	authority []byte // PEM
-	cache     *artefact.Cache
-	events    *natscluster.EventQueue
-	joined    chan struct{} // closed when a nimbus has let it join
-	rejoin    chan struct{} // it is connected again, or was late
+	user    *natscluster.User
+	nc      *nats.Conn
+	servers string
+	cache   *artefact.Cache
+	events  *natscluster.EventQueue
+	joined  chan struct{} // closed when a nimbus has let it join
+	rejoin  chan struct{} // it is connected again, or was late
 
 	mu       sync.Mutex
 	managers map[cluster.WorkerSlot]*workerManager // changed by the reconciler only
@@ -73,14 +70,15 @@ func New(cfg Config) (*Supervisor, error) {
 		cfg: cfg, subjects: cfg.Connection.Subjects(), dir: dir(cfg.Dir), owner: who, boot: bootID(),
 		managers: map[cluster.WorkerSlot]*workerManager{},
 	}
-	if cfg.SecretsKey != "" {
-		if s.secrets, err = secret.ReadOpener(cfg.SecretsKey); err != nil {
-			return nil, fmt.Errorf("%w: SecretsKey: %w", ErrConfig, err)
-		}
+	if err := s.keys.open(&s.cfg); err != nil {
+		return nil, err
 	}
 	s.detects.Store(int64(cmp.Or(cfg.Detection, cluster.MostDetection)))
 	return s, nil
 }
+
+// Name returns the name of this supervisor.
+func (s *Supervisor) Name() string { return s.cfg.Name }
 
 // open reports whether the cluster has no users.
 func (s *Supervisor) open() bool { return s.user.Key() == "" }
@@ -137,11 +135,6 @@ func (s *Supervisor) connect() (err error) {
 		return err
 	}
 	s.servers = cmp.Or(c.Servers, nats.DefaultURL)
-	if s.authority = c.CAPEM; c.CA != "" {
-		if s.authority, err = os.ReadFile(c.CA); err != nil {
-			return fmt.Errorf("the authority's certificate: %w", err)
-		}
-	}
 	s.joined, s.rejoin = make(chan struct{}), make(chan struct{}, 1)
 	again := func(nc *nats.Conn) {
 		if err := natscheck.Version(nc); err != nil {

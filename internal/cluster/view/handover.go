@@ -102,7 +102,7 @@ func (v *Topology) handovers(r *cluster.Record) {
 		v.Handovers = append(v.Handovers, *OfResult(&h))
 	}
 	if p := r.Previous; p != nil {
-		v.PreviousProgram = &Program{SHA256: p.Artefact.SHA256, SizeBytes: p.Artefact.Size, Args: p.Args, Secrets: p.Sealed.List()}
+		v.PreviousProgram = &Program{SHA256: p.Artefact.SHA256, SizeBytes: p.Artefact.Size, Args: p.Args, Secrets: p.Secrets().Names()}
 	}
 }
 

@@ -16,6 +16,14 @@ type List struct {
 	StoreFull   string       `json:"store_full,omitempty"`   // why nothing can be written to the servers' store; left out: it can be
 	StoreBehind []string     `json:"store_behind,omitempty"` // NATS servers whose copies are incomplete, in words
 	Servers     []Server     `json:"nats_servers,omitempty"` // that hold a part of the store; left out until nimbus has looked
+	Expiries    []Expiry     `json:"expiries,omitempty"`     // the nearest first
+}
+
+// An Expiry is the end of a certificate or of credentials in a List.
+type Expiry struct {
+	Kind      string    `json:"kind"` // authority, certificate, credentials, http
+	Name      string    `json:"name"` // of the owner
+	ExpiresAt time.Time `json:"expires_at"`
 }
 
 // A Server is a NATS server of a List.
@@ -82,6 +90,9 @@ func OfList(l *cluster.ListReply) *List {
 	v := &List{Leader: l.Leader, Epoch: l.Epoch, NimbusBuild: Build(l.Build), StoreFull: l.Store.Full, StoreBehind: l.Store.Behind, Topologies: []Summary{}, Supervisors: []Supervisor{}}
 	for _, s := range l.Store.Servers {
 		v.Servers = append(v.Servers, Server(s))
+	}
+	for _, e := range l.Expiries {
+		v.Expiries = append(v.Expiries, Expiry{Kind: string(e.Kind), Name: e.Name, ExpiresAt: e.At.UTC()})
 	}
 	for i := range l.Topologies {
 		t := &l.Topologies[i]

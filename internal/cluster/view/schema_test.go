@@ -27,7 +27,7 @@ not apply.
 |---|---|
 | ` + "`list`" + ` | List |
 | ` + "`describe NAME`" + ` | Description |
-| ` + "`submit`, `kill`, `activate`, `deactivate`, `rebalance`, `log-level`, `restart`, `skip`" + ` | Topology |
+| ` + "`submit`, `kill`, `activate`, `deactivate`, `rebalance`, `log-level`, `restart`, `skip`, `secret`, `adopt`" + ` | Topology |
 | ` + "`explain [NAME]`" + ` | Events; with ` + "`--follow`" + ` an Event a line |
 | ` + "`top [NAME]`" + ` | Top |
 | ` + "`time NAME`" + ` | EventTime |

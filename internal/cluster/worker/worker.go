@@ -142,6 +142,9 @@ func newWorker(b *topology.Builder, l *cluster.Launch) (*worker, error) {
 		standbys:     map[msgid.Alias]*standby{},
 		crashed:      map[msgid.Alias]string{},
 	}
+	if _, err := natscluster.ReadAuthority(l.CAFile); err == nil {
+		w.conn.CA = l.CAFile
+	}
 	w.first = plan.Version == plan.VersionUnder(int(rules.First))
 	plan.Name = string(l.Slot.Instance) // to the outside, such as sinks, two submissions of one program are two topologies
 	if l.From != nil {

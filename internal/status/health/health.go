@@ -32,13 +32,17 @@ const (
 	Refused Kind = "refused" // its webhook refuses all deliveries
 	// BadRows must not hinder either: an upgrade may be the remedy.
 	BadRows Kind = "bad_rows" // rows of a table cannot be decoded, computed or written, so a result stands still
+	// Keys is of a whole topology, which works until a worker ends.
+	Keys Kind = "keys" // its signer is revoked, or a supervisor cannot open its secrets
 )
 
 // Kinds are all kinds of problem.
-var Kinds = []Kind{Call, Outage, Restarts, Log, Credit, Retention, Order, Input, Exits, Silent, Memory, Room, Refused, BadRows}
+var Kinds = []Kind{Call, Outage, Restarts, Log, Credit, Retention, Order, Input, Exits, Silent, Memory, Room, Refused, BadRows, Keys}
 
 // Warns reports whether a task with a problem of this kind still works.
-func (k Kind) Warns() bool { return k == Memory || k == Room || k == Refused || k == BadRows }
+func (k Kind) Warns() bool {
+	return k == Memory || k == Room || k == Refused || k == BadRows || k == Keys
+}
 
 // A Problem keeps a task, or all tasks of a worker, from their work, or warns that something soon will.
 type Problem struct {

@@ -105,6 +105,7 @@ func (r *release) survives() {
 	r.flows(job)
 
 	before := r.ns.Must(server.Exec("cat", "/etc/askback/server-3.pem"))
+	r.shell("askback auth rotate keys ca add") // Secrets and volumes still belong to the cluster
 	r.shell(r.page("## Operate the cluster"))
 	for _, pod := range slices.Backward(r.pods) {
 		if code := pod.Stop(); code != 0 {

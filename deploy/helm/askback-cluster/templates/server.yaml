@@ -9,8 +9,10 @@
 
 {{/* With other keys a server would not see its streams, and the cluster would start empty. */}}
 {{- define "askback-cluster.server.prepare" -}}
-[ -s /var/lib/askback/ca.pem ] || cat /etc/askback/ca.pem >/var/lib/askback/ca.pem
-cmp -s /etc/askback/ca.pem /var/lib/askback/ca.pem || {
+first=/etc/askback/first-ca.pem # after "askback auth rotate"
+[ -e $first ] || first=/etc/askback/ca.pem
+[ -s /var/lib/askback/ca.pem ] || cat $first >/var/lib/askback/ca.pem
+cmp -s $first /var/lib/askback/ca.pem || {
   echo "this volume belongs to other keys than the Secret {{ .root.Release.Name }}-server: delete the three Secrets and apply" \
     "those of the earlier keys, or delete the servers' claims and pods to start without any job" >&2
   exit 1

@@ -22,6 +22,8 @@ type Config struct {
 	Grace time.Duration
 	// NewInstance names a submission; default cluster.NewInstance.
 	NewInstance func(name string) cluster.Instance
+	// Revoked reports whether a user's signature counts no more; default: all count.
+	Revoked func(key string) bool
 }
 
 // A Core holds the knowledge of the leading nimbus.

@@ -60,6 +60,7 @@ func (t *topology) switchTo(now time.Time, p *cluster.Deploy, s lifecycle.State)
 	next := t.change()
 	next.Written, _ = versionFor(r, &p.Spec)
 	next.Spec, next.Artefact, next.Args, next.Sealed, next.By, next.Nonce = p.Spec, p.Artefact, p.Args, p.Sealed, p.By, p.Nonce
+	next.Kept, next.Previous = p.Kept, retire(r.Previous, p.Secrets().Names())
 	next.Spec.Plan = r.Spec.Plan // frames in its snapshots carry it
 	if h := r.Handover; h != nil && h.Step == cluster.Resuming && h.Next.Nonce == p.Nonce {
 		next.Parallel, next.Rescaled, next.Previous = h.Next.Parallel, h.Next.Rescaled, previous(r)

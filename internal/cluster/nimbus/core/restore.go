@@ -30,7 +30,7 @@ func (c *Core) Restore(now time.Time, q *cluster.RestoreRequest) (*Write, *clust
 	if err := restorable(r, &r.Spec); err != nil {
 		return nil, nil, err
 	}
-	n := &cluster.Successor{Deploy: deployOf(r), Parallel: r.Parallel, Rescaled: r.Rescaled, Choices: q.Choices}
+	n := &cluster.Successor{Deploy: r.Deploy(), Parallel: r.Parallel, Rescaled: r.Rescaled, Choices: q.Choices}
 	n.Spec.Plan, n.Choices.Restore = r.Plan(), true
 	w := c.beginRestore(now, t, &cluster.Handover{Nonce: q.Nonce, Next: n}, q.DryRun)
 	return w, w.Record, nil

@@ -117,6 +117,10 @@ func (c *Core) Rollback(now time.Time, q *cluster.RollbackRequest) (*Write, *clu
 	if p == nil {
 		return nil, nil, cluster.CodeConflict.Errorf("%s has no earlier program: it was not upgraded, or was rolled back already; name a program with \"askback upgrade\"", q.Name)
 	}
+	if c.revoked(p.Artefact) {
+		return nil, nil, cluster.CodeConflict.Errorf("the user who signed the earlier program of %s is revoked: "+
+			"if you trust that program, run \"askback adopt %[1]s\" first", q.Name)
+	}
 	back := &cluster.SubmitRequest{
 		Spec: p.Spec, Artefact: p.Artefact, Args: p.Args, Sealed: p.Sealed, Nonce: p.Nonce,
 		Resume: true, Upgrade: true, Parallel: p.Parallel, Rescaled: p.Rescaled, Choices: q.Choices,
@@ -149,16 +153,12 @@ func previous(r *cluster.Record) *cluster.Previous {
 	case cluster.ForRollback:
 		return nil // a second one would return to the program that was just given up
 	}
-	p := &cluster.Previous{Deploy: deployOf(r), Parallel: r.Parallel, Rescaled: r.Rescaled, Rename: map[string]string{}}
+	p := &cluster.Previous{Deploy: r.Deploy(), Parallel: r.Parallel, Rescaled: r.Rescaled, Rename: map[string]string{}}
 	p.Spec.Plan = r.Plan() // not that of the instance's frames
 	for was, is := range r.Handover.Next.Choices.Rename {
 		p.Rename[is] = was
 	}
-	return p
-}
-
-func deployOf(r *cluster.Record) cluster.Deploy {
-	return cluster.Deploy{Spec: r.Spec, Artefact: r.Artefact, Args: r.Args, Sealed: r.Sealed, By: r.By, Nonce: r.Nonce}
+	return retire(p, r.Handover.Next.Secrets().Names())
 }
 
 // changeable returns an error unless a topology can go on with the program of a request. It reports whether the state moves
@@ -242,6 +242,12 @@ func (c *Core) changeProgram(now time.Time, t *topology, q *cluster.SubmitReques
 		return nil, err
 	}
 	p := &cluster.Deploy{Spec: q.Spec, Artefact: q.Artefact, Args: q.Args, Sealed: q.Sealed, By: by, Nonce: q.Nonce}
+	if h.Is(cluster.ForRollback) {
+		p.Kept = t.record.Previous.Kept
+	}
+	if *p, err = c.inherit(t.record, *p, h.Is(cluster.ForRollback)); err != nil {
+		return nil, err
+	}
 	if p.Spec.Changes = nil; h != nil {
 		h.Next = &cluster.Successor{Deploy: *p, Parallel: q.Parallel, Rescaled: q.Rescaled, Choices: q.Choices}
 		if q.Choices.Restore {
@@ -308,7 +314,7 @@ func (c *Core) rescaleSteps(now time.Time, t *topology, q *cluster.RebalanceRequ
 	if spec.Plan == r.Plan() {
 		return nil, r, nil
 	}
-	n := &cluster.Successor{Deploy: deployOf(r), Parallel: r.Parallel, Rescaled: steps}
+	n := &cluster.Successor{Deploy: r.Deploy(), Parallel: r.Parallel, Rescaled: steps}
 	n.Spec = *spec
 	n.Spec.Changes, n.Spec.Points = nil, r.Spec.Points
 	w := c.begin(now, t, &cluster.Handover{Kind: cluster.ForRescale, Nonce: q.Nonce, Next: n}, "")

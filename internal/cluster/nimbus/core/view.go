@@ -34,6 +34,7 @@ func (c *Core) List(now time.Time) *cluster.ListReply {
 		}
 		if h.heartbeat != nil {
 			s.Workers = h.heartbeat.Workers
+			r.Expiries = append(r.Expiries, h.heartbeat.Expiries...)
 		}
 		r.Hosts = append(r.Hosts, s)
 	}
@@ -84,7 +85,7 @@ func (c *Core) problems(now time.Time, t *topology) []health.Problem {
 	// Warnings come last, so that they hide nothing which stops a task.
 	causes := health.Causes(all)
 	warnings := without(causes, func(p health.Problem) bool { return p.Hinders() })
-	causes = append(without(causes, func(p health.Problem) bool { return !p.Hinders() }), warnings...)
+	causes = slices.Concat(without(causes, func(p health.Problem) bool { return !p.Hinders() }), c.keyProblems(t.record), warnings)
 	return causes[:min(len(causes), cluster.MaxProblems)]
 }
 
@@ -166,7 +167,7 @@ func (c *Core) Describe(now time.Time, name string) (*cluster.Description, error
 	}
 	d := &cluster.Description{Record: *t.record, Workers: []cluster.WorkerStatus{}, Problems: c.problems(now, t), Lost: t.lostTuples(), Log: t.log}
 	d.Record.Handovers = t.results(now)
-	d.Standbys = c.describeStandbys(now, t)
+	d.Standbys, d.Keeps = c.describeStandbys(now, t), true
 	for p, w := range t.all {
 		d.Workers = append(d.Workers, cluster.WorkerStatus{
 			Slot: t.record.WorkerSlot(p), Tasks: p.Tasks, Standbys: p.Followed(), State: c.workerState(w), LastHeartbeat: w.lastHeartbeat, Heartbeat: w.heartbeat, Process: w.process,

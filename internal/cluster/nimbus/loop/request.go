@@ -104,6 +104,18 @@ func (l *Loop) Level(ctx context.Context, q *cluster.LevelRequest) (*cluster.Rec
 	return l.commit(ctx, cluster.VerbLevel, w, r, err)
 }
 
+// Secret gives a topology other secrets.
+func (l *Loop) Secret(ctx context.Context, q *cluster.SecretRequest) (*cluster.Record, error) {
+	w, r, err := l.Core.Secret(l.cfg.Now(), q)
+	return l.commit(ctx, cluster.VerbSecret, w, r, err)
+}
+
+// Adopt gives the programs of a topology other signatures.
+func (l *Loop) Adopt(ctx context.Context, q *cluster.AdoptRequest) (*cluster.Record, error) {
+	w, r, err := l.Core.Adopt(l.cfg.Now(), q)
+	return l.commit(ctx, cluster.VerbAdopt, w, r, err)
+}
+
 // TaskLog notes the room that a topology's log has got.
 func (l *Loop) TaskLog(ctx context.Context, q *cluster.TaskLogRequest) (*cluster.Record, error) {
 	w, r, err := l.Core.TaskLog(l.cfg.Now(), q)

@@ -51,6 +51,7 @@ type Manager struct {
 
 	preparing bool   // Prepare or RefreshLogin is under way
 	login     *Login // nil: none yet
+	suspect   bool   // the servers may refuse the login, since its issuer was retired
 	program   string // SHA-256 of the program that was fetched, and checked for the next start; "" none
 
 	run         *Run // nil: no process
@@ -72,7 +73,7 @@ type Manager struct {
 type Run struct {
 	PID     int
 	SHA256  string // of its program
-	Secrets string // cluster.Sealed.ID of the secrets that it was given
+	Secrets string // cluster.Kept.ID of the secrets that it was given
 	Args    []string
 	Started time.Time // by the wall clock
 	Since   time.Time // by this supervisor's clock
@@ -93,7 +94,12 @@ type Run struct {
 
 // runs reports whether a process runs the program of a record.
 func (r *Run) runs(record *cluster.Record) bool {
-	return r.SHA256 == record.Artefact.SHA256 && slices.Equal(r.Args, record.Args) && r.Secrets == record.Sealed.ID()
+	return r.isOf(record) && r.Secrets == record.Secrets().ID
+}
+
+// isOf is runs, whatever the secrets are.
+func (r *Run) isOf(record *cluster.Record) bool {
+	return r.SHA256 == record.Artefact.SHA256 && slices.Equal(r.Args, record.Args)
 }
 
 // NewManager returns the manager of a slot, with the login that an earlier run of the supervisor has left, if any.
@@ -178,6 +184,9 @@ func (m *Manager) Step(now time.Time) {
 			m.assign(now)
 		}
 	case m.desired == nil || m.preparing || m.blockedUpTo >= m.desired.Revision || now.Before(m.retry):
+	case m.suspect:
+		m.suspect, m.preparing = false, true
+		m.env.RefreshLogin(m.desired)
 	case !m.fetched() && !m.env.Spare(m.desired) || !m.mayRun(now):
 		m.preparing = true
 		m.env.Prepare(m.desired)
@@ -211,6 +220,9 @@ func (m *Manager) Update(w *Desired, forget bool) {
 	}
 	m.updated, m.desired, m.forget = true, w, forget
 }
+
+// Unblock has a worker tried again that was refused for good: the supervisor has other keys now.
+func (m *Manager) Unblock() { m.blockedUpTo = 0 }
 
 // Prepared is the program and login that a worker needs to start, or the error.
 type Prepared struct {
@@ -299,7 +311,7 @@ func (m *Manager) start(now time.Time) {
 		m.startFailed(now, err, permanent)
 		return
 	}
-	r.SHA256, r.Args, r.Secrets = m.desired.Record.Artefact.SHA256, m.desired.Record.Args, m.desired.Record.Sealed.ID()
+	r.SHA256, r.Args, r.Secrets = m.desired.Record.Artefact.SHA256, m.desired.Record.Args, m.desired.Record.Secrets().ID
 	r.Since, r.assignment, r.assignedAt = now, a, now
 	m.run, m.startError = &r, ""
 	m.env.Event(cluster.WorkerStarted, fmt.Sprintf("worker %s is process %d, with tasks %s", m.slot, r.PID, m.desired))
@@ -343,7 +355,7 @@ func (m *Manager) Exited(now time.Time, e End) {
 		m.delay = 0
 	}
 	if r.stopping && m.desired != nil && !r.runs(m.desired.Record) {
-		m.replaced(now, e)
+		m.replaced(now, r, e)
 		return
 	}
 	m.restarts++
@@ -356,6 +368,7 @@ func (m *Manager) Exited(now time.Time, e End) {
 	}
 	last := now // it lived until it died
 	if r.hung != "" {
+		m.suspect = !m.open
 		last = r.lastSign()
 	}
 	m.loss = &cluster.Loss{Cause: fmt.Sprintf("worker %s: %s", m.slot, m.exitError), LastSeen: last.Round(0), DetectedAt: now.Round(0)}
@@ -373,13 +386,18 @@ func (m *Manager) Exited(now time.Time, e End) {
 	}
 }
 
-// replaced notes that a process has ended because the topology goes on with another program, which is started at once.
-func (m *Manager) replaced(now time.Time, e End) {
+// replaced notes that a process has ended because the topology goes on with another program or other secrets. The next
+// one is started at once.
+func (m *Manager) replaced(now time.Time, r *Run, e End) {
+	cause, with := "the program was replaced", "another program"
+	if r.isOf(m.desired.Record) {
+		cause, with = "the secrets were replaced", "other secrets"
+	}
 	m.delay, m.retry, m.blockedUpTo = 0, now, 0
 	m.exitError, m.fenced, m.remedy, m.oom = "", false, "", cluster.OOM{}
-	m.loss = &cluster.Loss{Cause: "the program was replaced", LastSeen: now.Round(0), DetectedAt: now.Round(0)}
+	m.loss = &cluster.Loss{Cause: cause, LastSeen: now.Round(0), DetectedAt: now.Round(0)}
 	m.env.Log("replaced"+e.Stopped, nil)
-	m.env.Event(cluster.WorkerExited, fmt.Sprintf("worker %s was stopped%s: the topology goes on with another program", m.slot, e.Stopped))
+	m.env.Event(cluster.WorkerExited, fmt.Sprintf("worker %s was stopped%s: the topology goes on with %s", m.slot, e.Stopped, with))
 }
 
 // fencedText describes that a worker has ended because its tasks run elsewhere.
@@ -412,7 +430,7 @@ func (m *Manager) Status() cluster.Process {
 	}
 	switch r := m.run; {
 	case r != nil:
-		p.PID, p.Started, p.Adopted = r.PID, r.Started, r.Adopted
+		p.PID, p.Started, p.Adopted, p.Secrets = r.PID, r.Started, r.Adopted, r.Secrets
 		if p.State = cluster.ProcessRunning; r.lastHeartbeat.IsZero() {
 			p.State = cluster.ProcessStarting
 		}

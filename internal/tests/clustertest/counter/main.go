@@ -36,11 +36,15 @@ var (
 	gate  = flag.String("gate", "", "directory of the links that end the input")
 	rate  = flag.Float64("rate", 1000, "lines a second")
 	step  = flag.String("step", "", `one more step before the split: "pass", or "panic"`)
+	shows = flag.String("shows", "", "directory in which each worker writes its secrets db and token, under its process id")
 	tasks = flag.Int("parallel", 2, "tasks of the split, and of the count")
 )
 
 func main() {
 	flag.Parse()
+	if *shows != "" {
+		show()
+	}
 	// The steps are those of examples/wordcount on a cluster.
 	t := stream.New("counter")
 	lines := stream.From(t, "lines", source{files.Lines(flag.Args()...).Cut(64<<10, words.Cut)}).Parallel(1)
@@ -63,6 +67,19 @@ func main() {
 	askback.RunIfWorker(t)
 	fmt.Fprintln(os.Stderr, "counter: it is for clusters only")
 	os.Exit(2)
+}
+
+// show writes down the secrets of this process. It needs db to build its topology.
+func show() {
+	db, err := askback.Secret("db")
+	if err == nil {
+		token, _ := askback.Secret("token")
+		err = os.WriteFile(filepath.Join(*shows, strconv.Itoa(os.Getpid())), fmt.Appendf(nil, "%s %s", db, token), 0o644)
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "counter:", err)
+		os.Exit(1)
+	}
 }
 
 type source struct{ files stream.Source[files.Line] }

@@ -1,0 +1,162 @@
+package client
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/cluster/artefact"
+	"github.com/askback/askback/internal/cluster/secret"
+)
+
+// placeholder stands for each secret that the job keeps, while the next program describes its topology on the user's
+// machine. It is valid as a key of 32 bytes, and as base64.
+const placeholder = "PlaceholderOfAKeptSecret00000000"
+
+// keepSecrets notes which secrets of the job a submission does not replace.
+func (s *Submission) keepSecrets(d *cluster.Description) {
+	s.kept = slices.DeleteFunc(d.Record.Secrets().Names(), func(name string) bool { return s.Secrets[name] != "" })
+	if len(s.kept) == 0 {
+		return
+	}
+	text := "it keeps its secrets: " + strings.Join(s.kept, ", ")
+	if !d.Keeps {
+		text = "warning: nimbus is of an earlier release, and drops the secrets that are not given again: " +
+			strings.Join(s.kept, ", ")
+		s.kept = nil
+	}
+	if s.Tell != nil {
+		s.Tell(text)
+	}
+}
+
+// secretsToDescribe returns what the program gets when it is run for its description.
+func (s *Submission) secretsToDescribe() cluster.Secrets {
+	all := cluster.Secrets{}
+	for _, name := range s.kept {
+		all[name] = []byte(placeholder)
+	}
+	for name, value := range s.values {
+		all[name] = value
+	}
+	return all
+}
+
+// blameKept adds to the error of a description that placeholders may be its cause.
+func (s *Submission) blameKept(err error) error {
+	if len(s.kept) == 0 {
+		return err
+	}
+	return fmt.Errorf("%w\nonly supervisors can open the secrets that the job keeps (%s), so the program got "+
+		"placeholders: if it needs one to build its topology, give that again with --secret-file",
+		err, strings.Join(s.kept, ", "))
+}
+
+// ChangeSecrets gives a topology the secrets of s, and takes others away. Its workers then restart: see AwaitSecrets.
+func (c *Client) ChangeSecrets(ctx context.Context, s Submission, remove []string) (*cluster.Record, error) {
+	values, err := s.readSecrets()
+	if err != nil {
+		return nil, err
+	}
+	d, err := c.keeping(ctx, s.Name)
+	if err != nil {
+		return nil, err
+	}
+	had := d.Record.Secrets()
+	for _, name := range remove {
+		if !slices.Contains(had.Names(), name) {
+			return nil, cluster.CodeConflict.Errorf("%s has no secret %q, but %q", s.Name, name, had.Names())
+		}
+	}
+	q := cluster.SecretRequest{Name: s.Name, Of: had.ID, ID: rand.Text(), Remove: remove}
+	if len(values) > 0 {
+		public, err := secret.ReadPublic(s.SecretsKey)
+		if err != nil {
+			return nil, err
+		}
+		if q.Box, err = c.box(s.Name, public, values); err != nil {
+			return nil, err
+		}
+	}
+	return c.change(ctx, cluster.VerbSecret, s.Name, q)
+}
+
+// Reseal seals the secrets of a topology for a public key, unless they are. It reports whether it did. No worker
+// restarts.
+func (c *Client) Reseal(ctx context.Context, name string, opener *secret.Opener, public string) (bool, error) {
+	d, err := c.keeping(ctx, name)
+	if err != nil {
+		return false, err
+	}
+	had := d.Record.Secrets()
+	if !slices.ContainsFunc(had.Boxes, func(b cluster.Box) bool { return b.Sealed.For != public }) {
+		return false, nil
+	}
+	for _, b := range had.Boxes {
+		if err := c.verify(b.Artefact, artefact.OfBox(name, &b)); err != nil {
+			return false, err
+		}
+	}
+	values, err := opener.OpenAll(name, had)
+	if err != nil {
+		return false, fmt.Errorf("%w; give them again with \"askback secret %s\"", err, name)
+	}
+	q := cluster.SecretRequest{Name: name, Of: had.ID, ID: had.ID}
+	if q.Box, err = c.box(name, public, values); err != nil {
+		return false, err
+	}
+	_, err = c.change(ctx, cluster.VerbSecret, name, q)
+	return err == nil, err
+}
+
+// keeping describes a topology, or returns an error if nimbus would not answer a request about its keys.
+func (c *Client) keeping(ctx context.Context, name string) (*cluster.Description, error) {
+	d, err := c.Describe(ctx, name)
+	if err == nil && !d.Keeps {
+		return nil, cluster.CodeConflict.Errorf("nimbus is of an earlier release: start it with this one, "+
+			"or give the program and its secrets to \"askback upgrade %s\"", name)
+	}
+	return d, err
+}
+
+// box seals and signs secrets that come without a program.
+func (c *Client) box(name, public string, values cluster.Secrets) (b *cluster.Box, err error) {
+	b = &cluster.Box{Artefact: cluster.NoProgram(), Nonce: rand.Text()}
+	if b.Sealed, err = secret.Seal(public, secret.UseOf(name, b), values); err != nil {
+		return nil, err
+	}
+	return b, artefact.Sign(c.user, artefact.OfBox(name, b), &b.Artefact)
+}
+
+// restartWait is how long workers may take to stop, and to start with other secrets.
+const restartWait = time.Minute
+
+// AwaitSecrets waits until each worker of a topology runs with the secrets of a record, or with later ones.
+func (c *Client) AwaitSecrets(ctx context.Context, r *cluster.Record) error {
+	name, id := r.Spec.Name, r.Secrets().ID
+	for until := time.Now().Add(restartWait); ; {
+		d, err := c.Describe(ctx, name)
+		if err != nil {
+			return fmt.Errorf("%s has the new secrets, but its workers may not yet: %w", name, err)
+		}
+		late := slices.IndexFunc(d.Workers, func(w cluster.WorkerStatus) bool {
+			return w.Process == nil || w.Process.Secrets != id || w.Process.State != cluster.ProcessRunning
+		})
+		if late < 0 || d.Record.Secrets().ID != id {
+			return nil
+		}
+		w := d.Workers[late]
+		if time.Now().After(until) {
+			return fmt.Errorf("%s has the new secrets, but worker %v does not run with them: it is %s; "+
+				"\"askback describe %[1]s\" shows why", name, w.Slot, w.State)
+		}
+		if err := retry.Sleep(ctx, 4*handoverEvery); err != nil {
+			return err
+		}
+	}
+}
