@@ -26,6 +26,7 @@ var printed = map[string]any{
 	"askback submit": view.Topology{}, "askback kill": view.Topology{}, "askback restart": view.Topology{},
 	"askback activate": view.Topology{}, "askback deactivate": view.Topology{}, "askback rebalance": view.Topology{},
 	"askback task-log": view.Topology{}, "askback log-level": view.Topology{}, "askback skip": view.Topology{},
+	"askback secret": view.Topology{}, "askback adopt": view.Topology{},
 
 	"askback list":         view.List{},
 	"askback describe":     view.Description{},

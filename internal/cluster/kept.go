@@ -93,7 +93,7 @@ func (d Deploy) Secrets() Kept {
 // WithSecrets returns the program with other secrets.
 //
 // The program's signature covers its own box, so those bytes stay. If the box holds a retired secret, it loses the key
-// without which nobody can open it. So a supervisor of an earlier release fails, and does not hand that secret out.
+// without which nobody can open it.
 func (d Deploy) WithSecrets(k Kept) Deploy {
 	whole := slices.ContainsFunc(k.Boxes, func(b Box) bool {
 		return b.Sealed.Key == d.Sealed.ID() && slices.Equal(b.Sealed.Names, d.Sealed.List())
@@ -117,6 +117,13 @@ func (r *Record) Deploy() Deploy {
 
 // Secrets returns those that the topology's workers get.
 func (r *Record) Secrets() Kept { return r.Deploy().Secrets() }
+
+// UsesKept reports whether workers get secrets that a nimbus or supervisor without Kept would drop. They must refuse the
+// record.
+func (r *Record) UsesKept() bool {
+	h := r.Handover
+	return r.Kept != nil || r.Next() != nil && r.Next().Kept != nil || h != nil && h.Next != nil && h.Next.Kept != nil
+}
 
 // Verbs of requests that keep the program, and change what comes with it.
 const (

@@ -24,7 +24,7 @@ func TestRetiredSecretsCannotBeOpened(t *testing.T) {
 	first := sealedDeploy("first", "db", "token")
 	d := first.WithSecrets(sealedDeploy("second", "token").Secrets().Over(first.Secrets()))
 	if d.Sealed.Key != "" || string(d.Sealed.Box) != "first" {
-		t.Errorf("an earlier supervisor would open the retired token, or the signature breaks: %+v", *d.Sealed)
+		t.Errorf("the retired token can be opened without the list of boxes, or the signature breaks: %+v", *d.Sealed)
 	}
 	k := d.Secrets()
 	if !slices.Equal(k.Boxes[0].Sealed.Names, []string{"db"}) || !slices.Equal(k.Names(), []string{"db", "token"}) {

@@ -476,7 +476,7 @@ type Description struct {
 	Build    build.Build      `json:"build,omitzero"`     // of the leading nimbus
 	Standbys []StandbyStatus  `json:"standbys,omitempty"` // in the order of the plan
 	History  *History         `json:"history,omitempty"`  // only on request; a nimbus of an earlier release has none
-	// Keeps is set by a nimbus that keeps a job's secrets, and answers VerbSecret and VerbAdopt.
+	// Keeps is set if nimbus and all supervisors keep a job's secrets. Nimbus then answers VerbSecret and VerbAdopt.
 	Keeps bool `json:"keeps,omitempty"`
 }
 

@@ -36,6 +36,8 @@ func TestSurface(t *testing.T) {
 		"request rollback":  RollbackRequest{},
 		"request restore":   RestoreRequest{},
 		"request savepoint": SavepointRequest{},
+		"request secret":    SecretRequest{},
+		"request adopt":     AdoptRequest{},
 
 		"request profile": ProfileRequest{}, "reply profile": ProfileReply{},
 		"request state": StateRequest{},

@@ -18,6 +18,7 @@ func TestSurface(t *testing.T) {
 		lines() map[*prometheus.Desc]string
 	}{
 		processes, connections, tasks, standbys, channels, workers, servers, hosts, nimbuses, clusters, topologies, taskLogs, backups,
+		expiries,
 	} {
 		maps.Copy(known, s.lines())
 	}

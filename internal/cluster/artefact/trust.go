@@ -138,8 +138,7 @@ func proven(a cluster.Artefact, name string, trust Trust) error {
 	case !slices.Contains(trust.Accounts, claims.Issuer):
 		return refuse("its signer was issued by " + claims.Issuer + ", which this cluster does not know")
 	case trust.IsRevoked(a.Signer):
-		return fmt.Errorf("%w: %s as topology %s: its signer's credentials were revoked; \"askback adopt %[3]s\" keeps the job",
-			ErrUntrusted, short(a.SHA256), name)
+		return Revoked(a, name)
 	case !claims.Tags.Contains(cluster.Operate.Tag()) && !claims.Tags.Contains(cluster.Admin.Tag()):
 		return refuse("its signer may not submit")
 	case !trust.Now.IsZero() && claims.Expires != 0 && trust.Now.Unix() >= claims.Expires:
@@ -148,6 +147,12 @@ func proven(a cluster.Artefact, name string, trust Trust) error {
 		return refuse("its signer's credentials do not hold yet")
 	}
 	return nil
+}
+
+// Revoked returns the ErrUntrusted of a topology's program whose signer is revoked.
+func Revoked(a cluster.Artefact, name string) error {
+	return fmt.Errorf("%w: %s as topology %s: its signer's credentials were revoked; \"askback adopt %[3]s\" keeps the job",
+		ErrUntrusted, short(a.SHA256), name)
 }
 
 // message returns the signed text. Its first line names its purpose, so that it cannot be mistaken for a server's nonce. The

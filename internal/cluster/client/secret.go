@@ -26,7 +26,8 @@ func (s *Submission) keepSecrets(d *cluster.Description) {
 	}
 	text := "it keeps its secrets: " + strings.Join(s.kept, ", ")
 	if !d.Keeps {
-		text = "warning: nimbus is of an earlier release, and drops the secrets that are not given again: " +
+		text = "warning: nimbus or a supervisor is of an earlier release, so the job loses the secrets that you do not " +
+			"give again: " +
 			strings.Join(s.kept, ", ")
 		s.kept = nil
 	}
@@ -114,11 +115,11 @@ func (c *Client) Reseal(ctx context.Context, name string, opener *secret.Opener,
 	return err == nil, err
 }
 
-// keeping describes a topology, or returns an error if nimbus would not answer a request about its keys.
+// keeping describes a topology, or returns an error if the cluster cannot take a request about its keys.
 func (c *Client) keeping(ctx context.Context, name string) (*cluster.Description, error) {
 	d, err := c.Describe(ctx, name)
 	if err == nil && !d.Keeps {
-		return nil, cluster.CodeConflict.Errorf("nimbus is of an earlier release: start it with this one, "+
+		return nil, cluster.CodeConflict.Errorf("nimbus or a supervisor is of an earlier release: start it with this one, "+
 			"or give the program and its secrets to \"askback upgrade %s\"", name)
 	}
 	return d, err

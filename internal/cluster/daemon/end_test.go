@@ -12,6 +12,12 @@ import (
 	"github.com/askback/askback/internal/cluster/natscluster"
 )
 
+// warnOfEnd starts and stops what a program announces.
+func warnOfEnd(t *testing.T, log *zap.Logger, c natscluster.Connection) {
+	ends := new(common).ownExpiries(log, c, func() string { return "nimbus" })
+	announce(t.Context(), log, ends)()
+}
+
 // Nimbus and supervisor warn at their start of credentials that end within a month.
 func TestWarnOfEnd(t *testing.T) {
 	for validity, want := range map[time.Duration]int{time.Hour: 1, 0: 0} { // 0: a year
@@ -20,13 +26,13 @@ func TestWarnOfEnd(t *testing.T) {
 			t.Fatal(err)
 		}
 		core, logs := observer.New(zap.WarnLevel)
-		warnOfEnd(zap.New(core), &natscluster.Connection{Creds: filepath.Join(dir, "nimbus.creds")})
+		warnOfEnd(t, zap.New(core), natscluster.Connection{Creds: filepath.Join(dir, "nimbus.creds")})
 		if got := logs.Len(); got != want {
 			t.Errorf("credentials that hold for %v: %d warnings, want %d", validity, got, want)
 		}
 	}
 	core, logs := observer.New(zap.WarnLevel)
-	warnOfEnd(zap.New(core), &natscluster.Connection{})
+	warnOfEnd(t, zap.New(core), natscluster.Connection{})
 	if logs.Len() != 0 {
 		t.Error("a warning without credentials")
 	}

@@ -134,6 +134,9 @@ func (l *Leadership) Close() error {
 // parkingFormat is the first stored format whose nimbus and supervisor know parking.
 const parkingFormat = 7
 
+// keptFormat is the first whose nimbus and supervisor know cluster.Kept.
+const keptFormat = 8
+
 // PutRecord implements Writer. It sets the record's Epoch.
 func (l *Leadership) PutRecord(ctx context.Context, r *cluster.Record) (uint64, error) {
 	if err := r.Instance.Check(); err != nil {
@@ -143,6 +146,9 @@ func (l *Leadership) PutRecord(ctx context.Context, r *cluster.Record) (uint64, 
 	format := stored.Shared
 	if r.UsesParking() {
 		format = max(format, parkingFormat)
+	}
+	if r.UsesKept() {
+		format = max(format, keptFormat)
 	}
 	return l.put(ctx, recordKey+r.Instance.Name(), struct {
 		*cluster.Record

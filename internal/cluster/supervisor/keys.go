@@ -17,8 +17,8 @@ import (
 	"github.com/askback/askback/internal/cluster/secret"
 )
 
-// keys are the files that may be replaced while the supervisor runs.
-type keys struct {
+// keyFiles are the files that may be replaced while the supervisor runs.
+type keyFiles struct {
 	secrets *reread.File[*secret.Opener] // nil: topologies with secrets are not started
 	opened  atomic.Uint64                // counts the changes of secrets
 
@@ -27,7 +27,7 @@ type keys struct {
 	shared    []byte // what the workers' copy of the authority holds
 }
 
-func (k *keys) open(cfg *Config) (err error) {
+func (k *keyFiles) open(cfg *Config) (err error) {
 	if path := cfg.SecretsKey; path != "" {
 		logged := reread.Logged(cfg.Log, path)
 		k.secrets, err = reread.Open(path, secret.ReadOpener, func(err error) {
@@ -45,7 +45,7 @@ func (k *keys) open(cfg *Config) (err error) {
 }
 
 // secretsKeys returns the public keys whose secrets the supervisor can open.
-func (k *keys) secretsKeys() []string {
+func (k *keyFiles) secretsKeys() []string {
 	if k.secrets == nil {
 		return nil
 	}

@@ -19,7 +19,8 @@ import (
 // A worker's launch holds all that it needs of the record, of its assignment and of its supervisor.
 func TestLaunch(t *testing.T) {
 	slot := cluster.WorkerSlot{Instance: "words-aaaaaaaa", Supervisor: "me", Number: 2}
-	s := &Supervisor{cfg: Config{Name: "me", StopWait: 7 * time.Second}, subjects: "prefix", servers: "nats://a,nats://b", authority: []byte("PEM")}
+	s := &Supervisor{cfg: Config{Name: "me", StopWait: 7 * time.Second}, subjects: "prefix", servers: "nats://a,nats://b"}
+	s.cfg.Connection.CAPEM = []byte("PEM")
 	s.dir, s.cfg.WorkerMemory = dir(t.TempDir()), 1<<30
 	s.detects.Store(int64(3 * time.Second))
 	m := &workerManager{Supervisor: s, slot: slot, login: &login{JWT: "token", Seed: "seed"}}

@@ -208,9 +208,8 @@ func (m *workerManager) startProcess(saved *savedProcess, limit need, path strin
 // launch is the first input of the process. No other place has the login, nor the opened secrets.
 func (m *workerManager) launch(w *core.Desired, o *cluster.Assignment) ([]byte, error) {
 	r := w.Record
-	// A spare process may have been checked before its signer was revoked.
-	if err := artefact.Verify(r.Artefact, artefact.Of(r), m.cfg.Trust); err != nil {
-		return nil, err
+	if m.cfg.Trust.IsRevoked(r.Artefact.Signer) { // since a spare process was checked
+		return nil, artefact.Revoked(r.Artefact, r.Instance.Name())
 	}
 	l := &cluster.Launch{
 		Slot: m.slot, Prefix: string(m.subjects), Servers: m.servers, Spec: r.Spec, Assignment: *o,

@@ -33,7 +33,7 @@ type Supervisor struct {
 	owner    *owner
 	limits   *limiter
 	boot     string
-	keys     keys
+	keys     keyFiles
 	started  time.Time
 	pulse    core.Pulse
 	detects  atomic.Int64 // the detection time in ns

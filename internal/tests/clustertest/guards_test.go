@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/view"
 	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/internal/testkit/must"
@@ -191,7 +192,6 @@ func (f *fixture) retiredAtOnce() {
 func (f *fixture) revokedAfterFullDisk() {
 	server := f.nats[0]
 	r := f.submitWithSecrets("operate", "full", 1, "db=a", "token=b")
-	r.harmAll()
 	limit := func(bytes uint64) {
 		must.Do(f.t, unix.Prlimit(server.PID(), unix.RLIMIT_FSIZE, &unix.Rlimit{Cur: bytes, Max: unix.RLIM_INFINITY}, nil))
 	}
@@ -219,8 +219,9 @@ func (f *fixture) revokedAfterFullDisk() {
 	if f.metric(f.natsHosts[0], "askback_server_reload_failed") != 0 {
 		f.t.Error("the reload counts as failed")
 	}
-	r.delayed = true
-	r.settle()
+	passes := r.finish()
+	r.until("the count is complete", func(d view.Description) bool { return d.Topology.Status == cluster.Completed })
+	r.compare(passes)
 
 	must.Do(f.t, os.WriteFile(f.key("server-1.key"), nil, 0o600))
 	server.Signal(syscall.SIGHUP)

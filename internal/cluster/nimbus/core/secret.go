@@ -96,15 +96,18 @@ func (c *Core) inherit(r *cluster.Record, next cluster.Deploy, back bool) (clust
 	if back {
 		all = r.Secrets().Over(next.Secrets())
 	}
-	next = next.WithSecrets(all)
-	if why := c.hostWithoutKept(); why != "" && next.Sealed != nil && next.Sealed.ID() == "" {
+	with := next.WithSecrets(all)
+	switch why := c.hostWithoutKept(); {
+	case why == "" || with.Kept == nil:
+		return with, refuseExcess(all)
+	case back:
 		return next, cluster.CodeConflict.Errorf("the earlier program of %s cannot get the present secrets, since %s; "+
 			"or give that program and its secrets to \"askback upgrade\"", r.Spec.Name, why)
 	}
-	return next, refuseExcess(all)
+	return next, nil // as in that supervisor's release; Description.Keeps has told the user
 }
 
-// hostWithoutKept names a supervisor that does not know Record.Kept; "" if there is none.
+// hostWithoutKept names a supervisor that would refuse a record that UsesKept; "" if there is none.
 func (c *Core) hostWithoutKept() string {
 	for _, name := range slices.Sorted(maps.Keys(c.hosts)) {
 		if h := c.hosts[name]; c.up(h) && h.heartbeat != nil && !h.heartbeat.Keeps {

@@ -167,7 +167,7 @@ func (c *Core) Describe(now time.Time, name string) (*cluster.Description, error
 	}
 	d := &cluster.Description{Record: *t.record, Workers: []cluster.WorkerStatus{}, Problems: c.problems(now, t), Lost: t.lostTuples(), Log: t.log}
 	d.Record.Handovers = t.results(now)
-	d.Standbys, d.Keeps = c.describeStandbys(now, t), true
+	d.Standbys, d.Keeps = c.describeStandbys(now, t), c.hostWithoutKept() == ""
 	for p, w := range t.all {
 		d.Workers = append(d.Workers, cluster.WorkerStatus{
 			Slot: t.record.WorkerSlot(p), Tasks: p.Tasks, Standbys: p.Followed(), State: c.workerState(w), LastHeartbeat: w.lastHeartbeat, Heartbeat: w.heartbeat, Process: w.process,

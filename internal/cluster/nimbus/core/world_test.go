@@ -56,6 +56,7 @@ type world struct {
 	rooted    bool                                      // all tasks have snapshots of their own
 	loading   bool                                      // no standby is ready
 	outdated  string                                    // a supervisor of an earlier release
+	forgetful string                                    // a supervisor of release 0.3, which keeps no secrets
 	report    func(*cluster.Record, *cluster.Heartbeat) // changes the heartbeats of an instance's workers
 }
 
@@ -133,6 +134,7 @@ func (w *world) heartbeat(name string) {
 		return
 	}
 	b := &cluster.HostHeartbeat{Name: name, Runtime: cluster.Runtime, Started: w.hosts[name].Started, Handovers: name != w.outdated, Standbys: name != w.outdated, Parks: name != w.outdated}
+	b.Keeps = name != w.outdated && name != w.forgetful
 	for _, p := range w.process {
 		if p.Slot.Supervisor == name {
 			b.Workers = append(b.Workers, p)

@@ -414,7 +414,7 @@ func TestOtherSecrets(t *testing.T) {
 	m.Step(now)
 	f.take()
 	resumed := desire(2, "a")
-	resumed.Record.Sealed = &cluster.Sealed{Key: "of the second submission"}
+	resumed.Record.Sealed = &cluster.Sealed{Names: []string{"db"}, Key: "of the second submission"}
 	m.Update(resumed, false)
 	m.Step(now)
 	if got := f.take(); got != "terminate" {

@@ -1,0 +1,86 @@
+package core_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/lifecycle"
+)
+
+// withSecrets returns a program whose box has the key of its letter.
+func withSecrets(letter string, plan uint64, names ...string) *cluster.SubmitRequest {
+	q := program(letter, plan)
+	q.Sealed = &cluster.Sealed{Names: names, Key: letter, Box: []byte(letter)}
+	return q
+}
+
+// secretRequest gives secrets in a box with a key, which is also their ID.
+func (h *handing) secretRequest(key string, names ...string) *cluster.SecretRequest {
+	box := &cluster.Box{Sealed: &cluster.Sealed{Names: names, Key: key, Box: []byte(key)}}
+	return &cluster.SecretRequest{Name: "job", Of: h.record().Secrets().ID, ID: key, Box: box}
+}
+
+func (h *handing) secret(q *cluster.SecretRequest) error { return h.decided(h.core.Secret(h.now, q)) }
+
+// hasSecrets checks from which box each secret of the job comes, as "name=key".
+func (h *handing) hasSecrets(want string) {
+	h.t.Helper()
+	var got []string
+	for _, b := range h.record().Secrets().Boxes {
+		for _, name := range b.Sealed.Names {
+			got = append(got, fmt.Sprintf("%s=%s", name, b.Sealed.Key))
+		}
+	}
+	if strings.Join(got, " ") != want {
+		h.t.Fatalf("the secrets are %v, want %s", got, want)
+	}
+}
+
+func TestLateRequestBringsNoSecretBack(t *testing.T) {
+	h := newHanding(t, withSecrets("a", 1, "db", "token"), "h1", "h2")
+	first := h.secretRequest("first", "db")
+	h.must(h.secret(first))
+	h.must(h.secret(first)) // its answer was lost
+	h.must(h.secret(h.secretRequest("second", "db")))
+	h.refuses(h.secret(first), "changed meanwhile")
+	h.hasSecrets("token=a db=second")
+}
+
+func TestSecretsThroughUpgradeAndRollback(t *testing.T) {
+	h := newHanding(t, withSecrets("a", 1, "db", "token"), "h1", "h2")
+	h.must(h.upgrade(withSecrets("b", 2, "token")))
+	h.until(lifecycle.Loading)
+	h.refuses(h.secret(h.secretRequest("lost", "db")), "in the middle of")
+	h.ends("")
+	h.hasSecrets("db=a token=b")
+	if p := h.record().Previous; len(p.Secrets().Boxes) > 0 || p.Sealed.Key != "" {
+		t.Errorf("the earlier program keeps secrets of its own: %+v", p.Secrets())
+	}
+	h.must(h.secret(h.secretRequest("new", "db")))
+	h.must(h.rollback("back"))
+	h.ends("")
+	h.hasSecrets("token=b db=new")
+}
+
+// Release 0.3 has stored the earlier program with its secrets, and may still have a supervisor.
+func TestSecretsBesideRelease03(t *testing.T) {
+	h := newHanding(t, withSecrets("a", 1, "db", "token"), "h1", "h2")
+	h.forgetful = "h2"
+	h.pass(time.Second)
+	h.refuses(h.secret(h.secretRequest("new", "db")), "supervisor h2 has yet to be started")
+	h.must(h.upgrade(withSecrets("b", 2, "token")))
+	h.ends("")
+	if h.hasSecrets("token=b"); h.record().UsesKept() {
+		t.Error("the supervisor would refuse the record")
+	}
+	h.record().Previous.Deploy = h.first.Deploy()
+	h.refuses(h.rollback("back"), "cannot get the present secrets")
+	h.forgetful = ""
+	h.pass(time.Second)
+	h.must(h.rollback("back"))
+	h.ends("")
+	h.hasSecrets("db=a token=b")
+}
