@@ -36,6 +36,7 @@ const (
 	StoreFull       EventKind = "store-full"   // nothing can be written to the servers' store, or it can again
 	StoreBehind     EventKind = "store-behind" // a server's copies are incomplete
 	ProgramsRemoved EventKind = "programs-removed"
+	DataRead        EventKind = "read" // a user has asked for state, tuples, keys, a task log or a savepoint
 )
 
 // ClusterEvents is the name under which events of no topology are kept.

@@ -27,22 +27,28 @@ type mirror struct {
 	failing bool // the last request has failed, and the user knows
 }
 
-// request asks each worker that runs both ends of a channel of the route, or bundles for its source.
+// request asks each worker that runs both ends of a channel of the route, or bundles for its source. If there is none,
+// it asks one all the same: by that request nimbus learns of the tap, and leaves an event.
 func (m *mirror) request(ctx context.Context, d *cluster.Description) error {
 	var asked sync.WaitGroup
 	errs := make([]error, len(d.Workers))
 	r, bundled := m.query.Route, d.Record.Bundled() != nil
+	needed := false
 	for i := range d.Workers {
 		tasks := d.Workers[i].Tasks
 		source := indexOfEnd(tasks, r.from, r.source)
 		if source < 0 || !bundled && indexOfEnd(tasks, r.to, r.target) < 0 {
 			continue
 		}
+		needed = true
 		asked.Go(func() {
 			if err := m.ask(ctx, tasks[source]); err != nil {
 				errs[i] = fmt.Errorf("ask worker %v: %w", d.Workers[i].Slot, err)
 			}
 		})
+	}
+	if !needed {
+		_ = m.ask(ctx, msgid.Alias{Operator: r.from, Index: max(0, r.source)}) // no tuple depends on the answer
 	}
 	asked.Wait()
 	return cmp.Or(errs...)

@@ -51,7 +51,7 @@ func (e *EventQueue) Publish(event cluster.Event) {
 		e.dropped.Add(1)
 		return
 	}
-	m := nats.NewMsg(e.p.Event(cmp.Or(string(event.Instance), cluster.ClusterEvents)))
+	m := nats.NewMsg(subjectOf(e.p, &event))
 	m.Data = data
 	m.Header.Set(nats.MsgIdHdr, rand.Text()) // it may be sent again
 	e.mu.Lock()
@@ -113,6 +113,9 @@ func repeatable(err error) bool { return unknown(err) || errors.Is(err, cluster.
 // maxEventsRead bounds the events of one instance that are read, in bytes: a worker may write anything.
 const maxEventsRead = 8 << 20
 
+// defaultEvents is the limit of a reader that names none.
+const defaultEvents = 1000
+
 // ReadEvents returns the newest events of an instance, or of ClusterEvents, oldest first, and at most limit, or fewer if
 // they are very long. A limit of 0 is 1000.
 func ReadEvents(ctx context.Context, nc *nats.Conn, p Subjects, of string, limit int) ([]cluster.Event, error) {
@@ -121,8 +124,13 @@ func ReadEvents(ctx context.Context, nc *nats.Conn, p Subjects, of string, limit
 		return nil, err
 	}
 	if limit <= 0 {
-		limit = 1000
+		limit = defaultEvents
 	}
+	return readEvents(ctx, nc, p, of, limit)
+}
+
+// readEvents reads the newest events of one subject.
+func readEvents(ctx context.Context, nc *nats.Conn, p Subjects, of string, limit int) ([]cluster.Event, error) {
 	limit = min(limit, eventsEach)
 	var found []cluster.Event
 	var bytes []int // of each

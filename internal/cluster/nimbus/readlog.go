@@ -12,12 +12,13 @@ import (
 )
 
 // readLog answers with some entries of a task's log: only workers of the topology may read it themselves.
-func (t *term) readLog(ctx context.Context, _ sender, q *cluster.ReadLogRequest, r reply) error {
+func (t *term) readLog(ctx context.Context, who sender, q *cluster.ReadLogRequest, r reply) error {
 	record, err := t.Core.LogOf(q.Name, q.Task)
 	if err != nil {
 		return err
 	}
 	instance := record.Instance // the loop may change the record
+	t.noteRead(who, instance, "the task log of "+q.Task.Operator)
 	return t.answerLater(ctx, r, requestTimeout, func(ctx context.Context) (any, error) {
 		page, err := t.readPage(ctx, instance, q)
 		if errors.Is(err, checkpoint.ErrGone) {

@@ -39,7 +39,8 @@ func (t *term) withStore(ctx context.Context, q *cluster.StoreName, r reply, do 
 	})
 }
 
-func (t *term) readSavepoint(ctx context.Context, _ sender, q *cluster.ReadSavepointRequest, r reply) error {
+func (t *term) readSavepoint(ctx context.Context, who sender, q *cluster.ReadSavepointRequest, r reply) error {
+	t.noteSavepointRead(who, &q.StoreName)
 	t.Fetched(time.Now(), core.Store{Topology: q.Name, ID: q.ID})
 	return t.withStore(ctx, &q.StoreName, r, func(ctx context.Context, name natsstore.Name) (any, error) {
 		store, err := natsstore.Open(t.nc, name)

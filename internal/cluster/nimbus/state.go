@@ -8,12 +8,16 @@ import (
 )
 
 // state passes a question about state on to the worker of its task.
-func (t *term) state(ctx context.Context, _ sender, q *cluster.StateRequest, r reply) error {
+func (t *term) state(ctx context.Context, who sender, q *cluster.StateRequest, r reply) error {
 	if err := t.Inspect(ctx, q.Name); err != nil {
 		return err
 	}
 	if err := t.Unreadable(q.Name, q.Task); err != nil {
 		return err
 	}
-	return askTask(ctx, t, q.Name, q.Task, cluster.VerbState, q, r, func(_ *cluster.Record, a json.RawMessage) any { return a })
+	answer := func(record *cluster.Record, a json.RawMessage) any {
+		t.noteRead(who, record.Instance, stateRead(q.Question))
+		return a
+	}
+	return askTask(ctx, t, q.Name, q.Task, cluster.VerbState, q, r, answer)
 }

@@ -48,6 +48,7 @@ type term struct {
 
 	lanes   lanes
 	denials denials
+	reads   recentReads
 
 	full       func() bool         // reports whether the store has refused the last renewal of the lease
 	store      cluster.StoreStatus // as it was seen last; belongs to the loop
