@@ -67,7 +67,7 @@ learns to complete commands and names of topologies.
 		&cobra.Group{ID: groupTools, Title: "Tools:"},
 	)
 	c.AddCommand(
-		newCommand(), submitCommand(), upgradeCommand(), rollbackCommand(), restoreCommand(), savepointCommand(), stateCommand(), editCommand(), listCommand(), describeCommand(), topCommand(), explainCommand(), timeCommand(), uiCommand(), logsCommand(), tapCommand(), keysCommand(), profileCommand(), replayCommand(),
+		newCommand(), submitCommand(), upgradeCommand(), rollbackCommand(), restoreCommand(), savepointCommand(), stateCommand(), editCommand(), scrubCommand(), listCommand(), describeCommand(), topCommand(), explainCommand(), timeCommand(), uiCommand(), logsCommand(), tapCommand(), keysCommand(), profileCommand(), replayCommand(),
 		activateCommand(), deactivateCommand(), rebalanceCommand(), restartCommand(), skipCommand(), taskLogCommand(), levelCommand(), killCommand(),
 		devCommand(), serverCommand(), authCommand(), settingsCommand(), drainHostCommand(), removeCommand(), programsCommand(),
 		simCommand(),

@@ -84,7 +84,8 @@ func (h *Handover) Export() *Export {
 	if h == nil || h.Step == lifecycle.Preparing || h.Step == lifecycle.Starting || h.Step == Resuming || h.Step == Restoring {
 		return nil
 	}
-	return &Export{ID: h.ID, Cut: h.Step == lifecycle.Cutting || h.Step == lifecycle.Storing}
+	cut := h.Step == lifecycle.Cutting || h.Step == lifecycle.Storing
+	return &Export{ID: h.ID, Cut: cut, NoSamples: h.Kind == ForScrub}
 }
 
 // A Successor is what a topology becomes in a handover.
@@ -146,6 +147,8 @@ type Start struct {
 type Export struct {
 	ID  string `json:"id"`
 	Cut bool   `json:"cut,omitempty"` // the topology stands still, or did: they write the rest
+	// NoSamples is that of executor.Export.
+	NoSamples bool `json:"no_samples,omitempty"`
 }
 
 // An ExportStatus is how far all tasks of a worker have come with an Export.

@@ -74,6 +74,8 @@ type HostHeartbeat struct {
 	Standbys bool `json:"standbys,omitempty"`
 	// Parks is set likewise by one that passes Record.Parked, Record.Skips and Start.Flush on.
 	Parks bool `json:"parks,omitempty"`
+	// Scrubs is set likewise by one that passes Export.NoSamples on.
+	Scrubs bool `json:"scrubs,omitempty"`
 }
 
 // A Process is the state of a worker, as its supervisor reports it.

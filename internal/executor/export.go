@@ -15,6 +15,8 @@ type Export struct {
 	ID       string
 	Store    savepoint.Store
 	MaxBlock int // in bytes; 0: as package savepoint likes
+	// NoSamples leaves out the samples of the steps' input, which may have keys that are deleted since.
+	NoSamples bool
 
 	// OnAhead is called once, when all is stored that can be while the task works. The task goes on
 	// writing what changes.
@@ -85,6 +87,10 @@ func (q *blockQueue) ample() bool { return len(q.blocks) >= exportQueue/16 }
 func (in *incarnation) export(ctx context.Context, x *Export, queue *blockQueue) error {
 	var out *task.Export
 	err := in.visit(ctx, func(c *task.Core) (err error) {
+		if x.NoSamples {
+			out, err = c.ExportWithoutSamples(x.ID, x.MaxBlock, queue.add)
+			return err
+		}
 		out, err = c.Export(x.ID, x.MaxBlock, queue.add)
 		return err
 	})

@@ -59,6 +59,9 @@ func (r *run) lead(ctx context.Context) (natslog.Stop, error) {
 		err = r.work(ctx)
 	}
 	close(r.ending)
+	if err == nil && r.scrub != nil {
+		return natslog.Stop{Drained: true, Parting: r.scrub.store}, nil
+	}
 	if err == nil && r.draining() && !r.all(complete) {
 		if !r.drains() {
 			return natslog.Stop{}, Classify(fmt.Errorf("topology %q was stopped without a drain, which the strategy %v does not have", r.plan.Name, r.strategy), ErrNotDrained)
@@ -74,7 +77,7 @@ func (r *run) lead(ctx context.Context) (natslog.Stop, error) {
 	return natslog.Stop{}, err
 }
 
-// work lets the topology run until it is complete or shall be drained. It takes savepoints
+// work lets the topology run until it is complete, shall be drained, or has stopped for a scrub. It takes savepoints
 // meanwhile, one at a time.
 func (r *run) work(ctx context.Context) error {
 	if r.draining() {
@@ -87,7 +90,7 @@ func (r *run) work(ctx context.Context) error {
 		}
 	})()
 	defer stop(errEnding)
-	for looks := r.pointLooks(); ; {
+	for looks := r.pointLooks(); r.scrub == nil; {
 		if err := r.drive(ctx); err != nil || r.all(complete) {
 			return err
 		}
@@ -103,6 +106,7 @@ func (r *run) work(ctx context.Context) error {
 			return context.Cause(ctx)
 		}
 	}
+	return nil
 }
 
 // begin sets out for a goal.

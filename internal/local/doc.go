@@ -11,6 +11,7 @@
 //     decides on probation, trial, savepoints and the drain. It keeps a restore point (point.go),
 //     from which a later run goes on if the user says so (restore.go).
 //  4. After a drain it leaves a savepoint beside the log, and notes how it has stopped (parting.go).
+//  5. After a scrub it begins again at step 1, with only its present state (scrub.go).
 //
 // The coordinator dies with its tasks. So the label of the log stores only what the next process
 // needs: whose log it is and under which rules, whether it is drained, and which savepoints count.

@@ -112,6 +112,21 @@ func (r *run) beginMove(ctx context.Context, life natslog.Life, store string, bl
 	choices savepoint.Choices, changes savepoint.Changes, from string,
 ) error {
 	r.tellLeftOver(life.Spent)
+	life = r.lifeAfterMove(life, store, was, choices)
+	next, err := r.log.Successor(ctx, life)
+	if err != nil {
+		return err
+	}
+	r.log, r.start = next, &savepoint.Start{Blocks: blocks, Choices: choices, Incarnation: was.Incarnation}
+	r.changes, r.life = changes, lifecycle.StartFromSavepoint(life.Start.Flush)
+	r.tell(slog.LevelInfo, Event{Kind: StateMoves, Source: "state", Err: errors.New("from " + from + "\n" + strings.TrimSuffix(changes.String(), "\n"))})
+	return nil
+}
+
+// lifeAfterMove returns the Life of a new instance that begins from a store.
+func (r *run) lifeAfterMove(
+	life natslog.Life, store string, was *savepoint.Manifest, choices savepoint.Choices,
+) natslog.Life {
 	id := newID()
 	life.Instance = r.plan.Name[:min(len(r.plan.Name), msgid.MaxName-1-len(id))] + "-" + id
 	life.Job, life.Spent, life.Stop = cmp.Or(was.Job, was.Topology), r.spend(life.Spent), natslog.Stop{}
@@ -122,14 +137,7 @@ func (r *run) beginMove(ctx context.Context, life natslog.Life, store string, bl
 	life.Start = &natslog.Start{Store: store, Choices: choices, Incarnation: was.Incarnation, Flush: len(was.Flights) > 0}
 	life.Start.Skips, life.Cache = r.opt.Skips, r.isCache
 	life.Restored = life.Restored || choices.Restore
-	next, err := r.log.Successor(ctx, life)
-	if err != nil {
-		return err
-	}
-	r.log, r.start = next, &savepoint.Start{Blocks: blocks, Choices: choices, Incarnation: was.Incarnation}
-	r.changes, r.life = changes, lifecycle.StartFromSavepoint(life.Start.Flush)
-	r.tell(slog.LevelInfo, Event{Kind: StateMoves, Source: "state", Err: errors.New("from " + from + "\n" + strings.TrimSuffix(changes.String(), "\n"))})
-	return nil
+	return life
 }
 
 // newID returns a name that no other store or instance has.

@@ -48,7 +48,7 @@ func (r *run) writeParting(ctx context.Context) (id string, err error) {
 		if id, store, err = r.makeStore(ctx); err != nil {
 			return err
 		}
-		return r.export(ctx, executor.Export{ID: id, Store: store, MaxBlock: store.MaxBlock()}, false)
+		return r.export(ctx, executor.Export{ID: id, Store: store, MaxBlock: store.MaxBlock()}, lifecycle.Saving{})
 	})
 	if err != nil {
 		return "", cmp.Or(context.Cause(ctx), err)
@@ -157,6 +157,9 @@ func (r *run) makeStore(ctx context.Context) (string, *natsstore.Store, error) {
 func (r *run) tidy(ctx context.Context) {
 	life := r.log.Life()
 	unused := slices.DeleteFunc(life.Stores, func(id string) bool { return id == life.Stop.Parting || life.Start != nil && id == life.Start.Store })
+	if r.scrub != nil {
+		unused = without(unused, []string{r.scrub.store})
+	}
 	if life.Point != nil {
 		unused = without(unused, []string{life.Point.ID})
 		for _, p := range life.Before {

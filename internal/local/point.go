@@ -116,7 +116,8 @@ func (r *run) takePoint(ctx, attempt context.Context, work uint64) error {
 	store, err := natsstore.CreateSpare(ctx, r.nats.Control(), r.storeName(id), r.plan.Name, o)
 	if err == nil {
 		r.points.taking = true
-		err = r.export(attempt, executor.Export{ID: id, Store: store, MaxBlock: store.MaxBlock()}, true)
+		x := executor.Export{ID: id, Store: store, MaxBlock: store.MaxBlock()}
+		err = r.export(attempt, x, lifecycle.Saving{Routine: true})
 		r.points.taking = false
 	}
 	if errors.Is(err, natsstore.ErrFull) { // its remedy is that of a cluster

@@ -39,16 +39,20 @@ import (
 
 // Run implements askback.Run.
 func Run(ctx context.Context, t topology.Topology, c *Config) (*Report, error) {
-	r := &run{opt: c}
-	report, err := r.attempt(ctx, t)
-	if !r.refills {
-		return report, err
+	for r := (&run{opt: c}); ; {
+		report, err := r.attempt(ctx, t)
+		next := &run{opt: c}
+		switch {
+		case r.refills && r.unreplayed == nil:
+			next.unreplayed = err
+		case r.scrub == nil || err != nil:
+			return report, err
+		}
+		if ctx.Err() != nil { // the next start goes on from here
+			return report, context.Cause(ctx)
+		}
+		r = next
 	}
-	if ctx.Err() != nil { // the next start mends it
-		return report, context.Cause(ctx)
-	}
-	r = &run{opt: c, unreplayed: err}
-	return r.attempt(ctx, t)
 }
 
 // attempt opens the log, runs the topology, and closes all again.
@@ -82,6 +86,9 @@ func (r *run) attempt(ctx context.Context, t topology.Topology) (*Report, error)
 	r.refills = r.mayRefill(err)
 	err = r.outcome(ctx, err)
 	report := r.report()
+	if r.scrub != nil {
+		return report, r.endScrub(ctx, err)
+	}
 	return report, errors.Join(err, r.close())
 }
 
@@ -145,6 +152,7 @@ type run struct {
 	coordinator
 	points points
 	rescue
+	scrub *scrub // nil unless the run has stopped for one; set under points.noting
 
 	// See refill.go.
 	isCache    bool  // see task.IsCache

@@ -60,6 +60,7 @@ type request struct {
 	err              error       // when blocks is closed
 	routine          bool        // see lifecycle.State
 	park             string      // if set, it is no attempt, and asks only to park this operator; see askToPark
+	scrub            func(error) // if set, it is no attempt either; see askToScrub
 }
 
 // Put implements savepoint.Store.
@@ -120,10 +121,14 @@ func (r *run) serve(ctx context.Context, q *request) {
 	if q = r.holdParked(ctx, q); q == nil || q.park != "" {
 		return
 	}
+	if q.scrub != nil {
+		r.stopToScrub(ctx, q.scrub)
+		return
+	}
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	defer context.AfterFunc(q.ctx, func() { stop(context.Cause(q.ctx)) })()
-	q.err = r.export(ctx, executor.Export{ID: newID(), Store: q}, q.routine)
+	q.err = r.export(ctx, executor.Export{ID: newID(), Store: q}, lifecycle.Saving{Routine: q.routine})
 	close(q.blocks)
 }
 
@@ -136,7 +141,7 @@ type export struct {
 
 // export makes one attempt at a savepoint. A reader cannot take blocks back, so the caller repeats
 // one that is broken.
-func (r *run) export(ctx context.Context, x executor.Export, routine bool) error {
+func (r *run) export(ctx context.Context, x executor.Export, how lifecycle.Saving) error {
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
 	ctx, stop := context.WithCancelCause(ctx)
@@ -156,7 +161,7 @@ func (r *run) export(ctx context.Context, x executor.Export, routine bool) error
 		}
 	}
 	r.saving = e
-	r.begin(r.life.Save(lifecycle.Saving{Routine: routine}))
+	r.begin(r.life.Save(how))
 	err := r.drive(ctx)
 	if r.saving = nil; err != nil {
 		next := r.life.Abandon(err.Error(), false).Next

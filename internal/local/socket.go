@@ -15,6 +15,7 @@ func (r *run) listen() (stop func()) {
 	mux := http.NewServeMux()
 	jobdir.HandleSavepoints(mux, live{run: r}, broken)
 	jobdir.HandleState(mux, asked{r})
+	jobdir.HandleScrub(mux, r.askToScrub)
 	stop, err := jobdir.Serve(r.opt.Dir, mux)
 	if err != nil {
 		r.onNotice(slog.LevelWarn, "state", err.Error()+"; commands with --dir reach it only when the run has stopped")

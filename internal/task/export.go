@@ -70,12 +70,23 @@ type Export struct {
 	copy     *operator.Copy
 	dormant  *remainsCopy
 	open     bool
+
+	noSamples bool
 }
 
 // Export begins the task's part of the savepoint id. Put takes blocks of at most maxBlock bytes, and may keep them.
 func (c *Core) Export(id string, maxBlock int, put func(block []byte)) (*Export, error) {
-	e := &Export{of: &c.savepoints, quiesced: c.Quiesced, id: id}
-	m, err := c.savepoints.describe(id)
+	return c.export(&Export{id: id}, maxBlock, put)
+}
+
+// ExportWithoutSamples is Export for a savepoint that has no savepoint.Samples.
+func (c *Core) ExportWithoutSamples(id string, maxBlock int, put func(block []byte)) (*Export, error) {
+	return c.export(&Export{id: id, noSamples: true}, maxBlock, put)
+}
+
+func (c *Core) export(e *Export, maxBlock int, put func(block []byte)) (*Export, error) {
+	e.of, e.quiesced = &c.savepoints, c.Quiesced
+	m, err := e.describe()
 	if err != nil {
 		return nil, err
 	}
@@ -90,6 +101,17 @@ func (c *Core) Export(id string, maxBlock int, put func(block []byte)) (*Export,
 	e.open = true
 	c.snapshots.exports++
 	return e, nil
+}
+
+// describe returns the head or the end of the task's part.
+func (e *Export) describe() (*savepoint.Manifest, error) {
+	m, err := e.of.describe(e.id)
+	if e.noSamples {
+		for i := range m.Steps {
+			m.Steps[i].Meaning.Samples = nil
+		}
+	}
+	return m, err
 }
 
 // Ahead writes some of what can be written while the task works: about as much as takes a frame's time.
@@ -112,7 +134,7 @@ func (e *Export) Rest() error {
 	if _, still := e.quiesced(); !still && !e.of.done {
 		return fmt.Errorf("task %v %w", e.of.cfg.Task.Alias, ErrMoving)
 	}
-	m, err := e.of.describe(e.id)
+	m, err := e.describe()
 	if err != nil {
 		return err
 	}

@@ -183,6 +183,10 @@ func (l *Log) PurgeOthers(ctx context.Context) error {
 	return nil
 }
 
+// Empty removes the entries of all instances. Unlike after other purges, a server then keeps none of their bytes in its
+// files. No task may run.
+func (l *Log) Empty(ctx context.Context) error { return l.purge(ctx, map[string]any{}) }
+
 // anyTask matches each alias in a subject.
 const anyTask = "*.*"
 

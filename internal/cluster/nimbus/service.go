@@ -71,6 +71,7 @@ func (t *term) endpoints() []endpoint {
 		user(cluster.Operate, cluster.VerbSteps, handle(t, maxRequest, t.listSteps)),
 		user(cluster.Operate, cluster.VerbSavepoint, handle(t, maxRequest, byLoop(t.Savepoint))),
 		user(cluster.Operate, cluster.VerbRollback, handle(t, maxRequest, byLoop(t.Rollback))),
+		user(cluster.Operate, cluster.VerbScrub, handle(t, maxRequest, byLoop(t.Scrub))),
 		user(cluster.Operate, cluster.VerbRestore, handle(t, maxRequest, byLoop(t.Restore))),
 		user(cluster.Operate, cluster.VerbRestart, handle(t, maxRequest, t.restart)),
 		user(cluster.Operate, cluster.VerbSkip, handle(t, maxRequest, byLoop(t.Skip))),

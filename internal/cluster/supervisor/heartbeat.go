@@ -51,6 +51,7 @@ func (s *Supervisor) sendKeepalives(ctx context.Context) {
 
 func (s *Supervisor) heartbeat() *cluster.HostHeartbeat {
 	b := &cluster.HostHeartbeat{Name: s.cfg.Name, Runtime: cluster.Runtime, Started: s.started, Workers: []cluster.Process{}, Handovers: true, Standbys: true, Parks: true}
+	b.Scrubs = true
 	for _, w := range s.workers() {
 		b.Workers = append(b.Workers, *w.Process)
 	}

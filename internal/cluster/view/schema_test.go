@@ -34,6 +34,7 @@ not apply.
 | ` + "`remove-host NAME`" + ` | Supervisor |
 | ` + "`drain-host NAME`" + ` | HostDrain |
 | ` + "`savepoint`" + ` | Savepoint; with ` + "`--every`" + ` one a line |
+| ` + "`scrub`" + ` | Topology; for a local run an empty object |
 | ` + "`upgrade`, `rollback`" + ` | Move |
 | ` + "`restore`" + ` | Restore |
 | ` + "`programs`" + ` | Programs |

@@ -46,14 +46,15 @@ func (w *worker) followExport(order *cluster.Export) {
 		x = nil
 	}
 	if x == nil && order != nil {
-		x = w.beginExport(order.ID)
+		x = w.beginExport(order)
 	}
 	if w.export.Store(x); x != nil && order.Cut {
 		x.cutNow()
 	}
 }
 
-func (w *worker) beginExport(id string) *export {
+func (w *worker) beginExport(order *cluster.Export) *export {
+	id := order.ID
 	x := &export{id: id, end: func() {}, cut: make(chan struct{}), changed: env{w}.Heartbeat, tasks: len(w.members), err: errExportLost}
 	x.cutNow = sync.OnceFunc(func() { close(x.cut) })
 	if x.tasks == 0 {
@@ -66,7 +67,7 @@ func (w *worker) beginExport(id string) *export {
 	var ctx context.Context
 	ctx, x.end = context.WithCancel(w.starting)
 	for _, m := range w.members {
-		w.group.Go(func() { x.write(ctx, m.Executor, store) })
+		w.group.Go(func() { x.write(ctx, m.Executor, store, order.NoSamples) })
 	}
 	return x
 }
@@ -76,10 +77,10 @@ func (w *worker) openStore(id string) (*natsstore.Store, error) {
 }
 
 // write has one task write its part.
-func (x *export) write(ctx context.Context, e *executor.Executor, store *natsstore.Store) {
+func (x *export) write(ctx context.Context, e *executor.Executor, store *natsstore.Store, noSamples bool) {
 	to := &countedStore{Store: store, of: x}
 	err := e.Export(ctx, executor.Export{
-		ID: x.id, Store: to, MaxBlock: store.MaxBlock(), Cut: x.cut,
+		ID: x.id, Store: to, MaxBlock: store.MaxBlock(), Cut: x.cut, NoSamples: noSamples,
 		OnAhead: func() { to.revises.Store(true); x.count(&x.ahead) },
 		OnTaken: func() { x.count(&x.taken) },
 	})

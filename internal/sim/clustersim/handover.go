@@ -280,7 +280,9 @@ func (w *World) deadline(healed time.Duration) time.Duration {
 }
 
 // outcomes counts handovers by how they have ended.
-type outcomes struct{ Savepoints, Stops, Upgrades, Rollbacks, Rescales, Starts, Resumed, Retried, Parked, Failed int }
+type outcomes struct {
+	Savepoints, Stops, Upgrades, Rollbacks, Rescales, Scrubs, Starts, Resumed, Retried, Parked, Failed int
+}
 
 func (c *outcomes) count(h *cluster.Handover, r *cluster.HandoverResult) {
 	switch {
@@ -295,7 +297,7 @@ func (c *outcomes) count(h *cluster.Handover, r *cluster.HandoverResult) {
 	default:
 		*map[cluster.HandoverKind]*int{
 			cluster.ForSavepoint: &c.Savepoints, cluster.ForUpgrade: &c.Upgrades, cluster.ForRollback: &c.Rollbacks,
-			cluster.ForRescale: &c.Rescales, cluster.ForStart: &c.Starts,
+			cluster.ForRescale: &c.Rescales, cluster.ForScrub: &c.Scrubs, cluster.ForStart: &c.Starts,
 		}[h.Kind]++
 	}
 	if r.Parked != "" {
@@ -307,6 +309,6 @@ func (c *outcomes) count(h *cluster.Handover, r *cluster.HandoverResult) {
 }
 
 func (c *outcomes) String() string {
-	return fmt.Sprintf("savepoints %d, with a stop %d, upgrades %d, rollbacks %d, rescales %d, starts %d, from the log %d; at a later attempt %d; around parked operators %d; failed %d",
-		c.Savepoints, c.Stops, c.Upgrades, c.Rollbacks, c.Rescales, c.Starts, c.Resumed, c.Retried, c.Parked, c.Failed)
+	return fmt.Sprintf("savepoints %d, with a stop %d, upgrades %d, rollbacks %d, rescales %d, scrubs %d, starts %d, from the log %d; at a later attempt %d; around parked operators %d; failed %d",
+		c.Savepoints, c.Stops, c.Upgrades, c.Rollbacks, c.Rescales, c.Scrubs, c.Starts, c.Resumed, c.Retried, c.Parked, c.Failed)
 }

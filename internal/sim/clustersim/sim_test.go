@@ -35,7 +35,7 @@ func TestSweep(t *testing.T) {
 		c.Adopted == 0 || c.Fenced == 0 || c.Promotions == 0 || c.Moves == 0 {
 		t.Errorf("some fault did not happen at all: %+v", c)
 	}
-	if h := c.Handovers; min(h.Savepoints, h.Stops, h.Upgrades, h.Rollbacks, h.Rescales, h.Starts, h.Resumed, h.Retried, h.Failed) == 0 {
+	if h := c.Handovers; min(h.Savepoints, h.Stops, h.Upgrades, h.Rollbacks, h.Rescales, h.Scrubs, h.Starts, h.Resumed, h.Retried, h.Failed) == 0 {
 		t.Errorf("some handover did not happen at all: %v", &c.Handovers)
 	}
 }

@@ -222,7 +222,7 @@ func (u *user) program(name string, resume bool) *cluster.SubmitRequest {
 
 // versioned returns the Spec of a program that names its formats, and knows savepoints of a version.
 func versioned(s cluster.Spec, savepoints int) cluster.Spec {
-	s.Versions = []cluster.Version{{Format: 2, Plan: s.Plan + 100}, {Format: 1, Plan: s.Plan}}
+	s.Versions = []cluster.Version{{Format: 8, Plan: s.Plan + 100}, {Format: 1, Plan: s.Plan}}
 	s.Plan, s.Savepoint = s.Plan+100, savepoints
 	return s
 }
@@ -256,8 +256,13 @@ func (u *user) hand(name string) {
 			q.Args = []string{some(w, []string{flunks, flunks, refuses, refuses, crashes, crashes, absent, absent, hangs})}
 		}
 	case k < 8:
-		u.rescale(name, 1+w.rand.IntN(3))
-		return
+		if tasks := 1 + w.rand.IntN(3); tasks != r.Spec.Operator("count").Parallel {
+			u.rescale(name, tasks)
+			return
+		}
+		verb, ask = "scrub", func(t *term, ctx context.Context, answer reply) {
+			answer(t.loop.Scrub(ctx, &cluster.ScrubRequest{Name: name, Nonce: q.Nonce}))
+		}
 	default:
 		verb, ask = "save", func(t *term, ctx context.Context, answer reply) {
 			answer(t.loop.Savepoint(ctx, &cluster.SavepointRequest{Name: name, Nonce: q.Nonce, Stop: k == 9}))

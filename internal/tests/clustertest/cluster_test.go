@@ -55,7 +55,7 @@ func programs(t testing.TB) string {
 		}
 		build := exec.Command("go", append(args, "./cmd/askback", "./cmd/nimbus", "./cmd/supervisor", "./examples/wordcount",
 			"./internal/tests/clustertest/counter", "./internal/tests/clustertest/hostile", "./internal/tests/clustertest/ledger",
-			"./internal/tests/clustertest/faulty")...)
+			"./internal/tests/clustertest/faulty", "./internal/tests/clustertest/tally")...)
 		build.Dir = filepath.Join("..", "..", "..")
 		if out, err := build.CombinedOutput(); err != nil {
 			built.err = fmt.Errorf("build: %w: %s", err, out)

@@ -144,7 +144,7 @@ func undoing(undo map[string]string, q *cluster.RollbackRequest) map[string]stri
 // previous returns Record.Previous for when the handover of a record is done.
 func previous(r *cluster.Record) *cluster.Previous {
 	switch r.Handover.Kind {
-	case cluster.ForRescale:
+	case cluster.ForRescale, cluster.ForScrub:
 		return r.Previous
 	case cluster.ForRollback:
 		return nil // a second one would return to the program that was just given up

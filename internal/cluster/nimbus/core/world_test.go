@@ -133,6 +133,7 @@ func (w *world) heartbeat(name string) {
 		return
 	}
 	b := &cluster.HostHeartbeat{Name: name, Runtime: cluster.Runtime, Started: w.hosts[name].Started, Handovers: name != w.outdated, Standbys: name != w.outdated, Parks: name != w.outdated}
+	b.Scrubs = name != w.outdated
 	for _, p := range w.process {
 		if p.Slot.Supervisor == name {
 			b.Workers = append(b.Workers, p)

@@ -79,6 +79,12 @@ func (l *Loop) Rollback(ctx context.Context, q *cluster.RollbackRequest) (*clust
 	return l.commit(ctx, cluster.VerbRollback, begunBy(ctx, w), r, err)
 }
 
+// Scrub has a topology go on with only its present state.
+func (l *Loop) Scrub(ctx context.Context, q *cluster.ScrubRequest) (*cluster.Record, error) {
+	w, r, err := l.Core.Scrub(l.cfg.Now(), q)
+	return l.commit(ctx, cluster.VerbScrub, begunBy(ctx, w), r, err)
+}
+
 // Restore has a topology go on from its restore point.
 func (l *Loop) Restore(ctx context.Context, q *cluster.RestoreRequest) (*cluster.Record, error) {
 	w, r, err := l.Core.Restore(l.cfg.Now(), q)
