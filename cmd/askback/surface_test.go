@@ -41,6 +41,7 @@ var printed = map[string]any{
 	"askback upgrade":      view.Move{},
 	"askback restore":      view.Restore{},
 	"askback rollback":     view.Move{},
+	"askback scrub":        view.Topology{},
 	"askback drain-host":   view.HostDrain{},
 	"askback remove-host":  view.Supervisor{},
 	"askback programs":     view.Programs{},

@@ -34,6 +34,7 @@ func TestSurface(t *testing.T) {
 		"request crash":     TaskRequest{},
 		"request spec":      SpecRequest{},
 		"request rollback":  RollbackRequest{},
+		"request scrub":     ScrubRequest{},
 		"request restore":   RestoreRequest{},
 		"request savepoint": SavepointRequest{},
 

@@ -256,7 +256,7 @@ func (u *user) hand(name string) {
 			q.Args = []string{some(w, []string{flunks, flunks, refuses, refuses, crashes, crashes, absent, absent, hangs})}
 		}
 	case k < 8:
-		if tasks := 1 + w.rand.IntN(3); tasks != r.Spec.Operator("count").Parallel {
+		if tasks := 1 + w.rand.IntN(3); k == 7 || tasks != r.Spec.Operator("count").Parallel {
 			u.rescale(name, tasks)
 			return
 		}

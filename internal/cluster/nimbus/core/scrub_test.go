@@ -1,0 +1,44 @@
+package core_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/lifecycle"
+)
+
+func (h *handing) scrub(nonce string) error {
+	return h.decided(h.core.Scrub(h.now, &cluster.ScrubRequest{Name: "job", Nonce: nonce}))
+}
+
+// Programs and supervisors of earlier releases would keep the samples, so a scrub refuses them.
+func TestScrub(t *testing.T) {
+	h := newHanding(t, program("a", 1), "a", "b")
+	h.refuses(h.scrub("early"), "build its program with this release")
+
+	q := program("a", 1)
+	q.Spec.Versions[0].Format = 8
+	h = newHanding(t, q, "a", "b")
+	h.outdated = "b"
+	h.pass(time.Second)
+	h.refuses(h.scrub("mixed"), "supervisor b is of an earlier release")
+
+	h.outdated = ""
+	h.pass(time.Second)
+	h.must(h.scrub("scrub"))
+	h.until(lifecycle.Loading)
+	if x := h.record().Handover.Export(); !x.NoSamples {
+		t.Errorf("the workers are to write %+v", x)
+	}
+	h.ends("")
+	r := h.record()
+	if h.must(h.scrub("scrub")); h.record() != r {
+		t.Error("the same request has had an effect again")
+	}
+	h.pass(11 * time.Second)
+	if over := h.core.DeletableLogs(); !slices.Contains(over, h.first.Instance) || r.Previous != nil {
+		t.Errorf("the logs to delete are %v, and a rollback returns to %+v", over, r.Previous)
+	}
+}
