@@ -72,7 +72,10 @@ func TestScrub(t *testing.T) {
 	j.fill()
 	hosts := []string{filepath.Join(f.dir, "s1"), filepath.Join(f.dir, "s2"), filepath.Join(f.dir, "s3")}
 	stores := must.Get(filepath.Glob(filepath.Join(f.dir, "store*")))
-	f.eventually(30*time.Second, "a supervisor has the key", func() bool { return holding(t, deletedKey, hosts...) != nil })
+	f.eventually(30*time.Second, "a supervisor has the key", func() bool {
+		j.count()
+		return holding(t, deletedKey, hosts...) != nil
+	})
 	j.delete(stores...)
 	if _, err := f.askback("view", "scrub", "tally"); err == nil || !strings.Contains(err.Error(), "operate") {
 		t.Errorf("a scrub by a user of role view: %v", err)
@@ -143,7 +146,8 @@ func (j *tallyJob) count() {
 	j.counted++
 	j.f.eventually(30*time.Second, "the key is counted", func() bool {
 		lines := j.output()
-		lacks := func(step string) bool { return !slices.Contains(lines, fmt.Sprint(step, " ", keptKey, " ", j.counted)) }
+		end := fmt.Sprint(" ", keptKey, " ", j.counted)
+		lacks := func(step string) bool { return !slices.Contains(lines, step+end) }
 		return !slices.ContainsFunc(tallySteps, lacks)
 	})
 }

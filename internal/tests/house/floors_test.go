@@ -155,7 +155,7 @@ var testKits = []string{
 var usesTestKits = []string{
 	"connect/connecttest", "cli", "examples", "internal/tools/wordcheck", "internal/compat", "internal/tests/life/shop", "internal/tests/life/bank", "internal/bench",
 	"internal/testkit", "internal/checkpoint/checkpointtest", "internal/recovery/recoverytest",
-	"internal/transport/channeltest", "internal/savepoint/placetest",
+	"internal/transport/channeltest", "internal/savepoint/placetest", "internal/tests/clustertest/tally",
 }
 
 // Imports run downward only.
