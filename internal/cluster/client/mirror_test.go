@@ -43,3 +43,27 @@ func TestTapRenewsMirrors(t *testing.T) {
 		}
 	})
 }
+
+// Nimbus learns of a tap only by its requests, so one that needs no mirror asks too. It does not mind the answer.
+func TestTapAsksWithoutNeed(t *testing.T) {
+	natstest.Bubble(t, func(t *testing.T) {
+		s, d := standin.StartInProcess(t), standin.Description()
+		for i := range d.Workers {
+			d.Workers[i].Tasks = nil
+		}
+		s.Answer("askback.api.view.describe", d)
+		var asked atomic.Bool
+		s.Handle("askback.api.operate.mirror", func(m *nats.Msg) {
+			asked.Store(true)
+			_ = m.RespondMsg(standin.Reply(m, &cluster.RequestError{Code: cluster.CodeInternal, Text: "no answer"}))
+		})
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+		q := TapQuery{Topology: "words", Route: Route{from: "split", to: "count", source: -1, target: -1}}
+		q.OnListening = func(cluster.Instance) { stop() }
+		q.OnPartial = func(err error) { t.Error(err) }
+		if _, err := dial(t, s, nil).Tap(ctx, q, func([]byte) error { return nil }); err != nil || !asked.Load() {
+			t.Errorf("asked: %v, with the error %v", asked.Load(), err)
+		}
+	})
+}
