@@ -79,6 +79,8 @@ type HostHeartbeat struct {
 	// SecretsKeys are the public keys whose secrets it can open.
 	SecretsKeys []string `json:"secrets_keys,omitempty"`
 	Expiries    []Expiry `json:"expiries,omitempty"` // of its own files
+	// Scrubs is set likewise by one that passes Export.NoSamples on.
+	Scrubs bool `json:"scrubs,omitempty"`
 }
 
 // A Process is the state of a worker, as its supervisor reports it.
