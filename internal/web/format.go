@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/askback/askback/internal/base/numeral"
 	"github.com/askback/askback/internal/eventtime"
@@ -99,14 +98,6 @@ func ago(t time.Time) string { return eventtime.Span(time.Since(t)) + " ago" }
 func iso(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") }
 
 func utc(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }
-
-// plain replaces what a text could do to a reader besides being read: controls, and marks that change the direction of writing.
-func plain(r rune) rune {
-	if r != '\n' && r != '\t' && (unicode.IsControl(r) || unicode.Is(unicode.Cf, r)) {
-		return unicode.ReplacementChar
-	}
-	return r
-}
 
 // pathOf returns the address of a topology, or of an operator of it.
 func pathOf(names ...string) string {

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/askback/askback/internal/base/terminal"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/client"
 	"github.com/askback/askback/internal/inspect"
@@ -49,7 +50,6 @@ type Page struct {
 	limit   limiter
 	states  states
 	feeds   feeds
-	foreign http.CrossOriginProtection
 }
 
 // New returns the handler of all pages, for the path /. They change nothing. It keeps what it has read for a moment, so many viewers cost as much
@@ -144,7 +144,7 @@ func (h *Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case !probe.FromHere(r):
 		http.Error(w, Elsewhere, http.StatusForbidden)
-	case h.abroad(r):
+	case abroad(r):
 		http.Error(w, "Another site has sent this request. Only this page itself may.", http.StatusForbidden)
 	case h.key == "":
 		h.mux.ServeHTTP(w, r)
@@ -165,10 +165,10 @@ func (h *Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // abroad reports whether a page of another site has made a browser send the request. Such a page may lead here, by a link; it may neither
 // post, nor load what it could not read anyway, since even that would make the cluster work. A page on another port of this machine is
 // another site.
-func (h *Page) abroad(r *http.Request) bool {
-	site := r.Header.Get("Sec-Fetch-Site")
-	own := site == "" || site == "same-origin" || site == "none"
-	return h.foreign.Check(r) != nil || !own && r.Header.Get("Sec-Fetch-Mode") != "navigate"
+func abroad(r *http.Request) bool {
+	reads := r.Method == http.MethodGet || r.Method == http.MethodHead
+	followsLink := reads && r.Header.Get("Sec-Fetch-Mode") == "navigate"
+	return probe.CrossSite(r) && !followsLink
 }
 
 // Elsewhere is the answer to requests that the page is not served to.
@@ -184,7 +184,7 @@ func (h *Page) show(w http.ResponseWriter, status int, name string, page any) {
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.WriteHeader(status)
-	_, _ = w.Write(bytes.Map(plain, b.Bytes())) // a browser that has gone needs no answer
+	_, _ = w.Write(bytes.Map(terminal.Rune, b.Bytes())) // a browser that has gone needs no answer
 }
 
 // statusOf returns the HTTP status that an error of the cluster has.

@@ -50,6 +50,10 @@ func answerProfile(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "Profiles ask for no credentials, so they are answered on loopback only.", http.StatusForbidden)
 		return
 	}
+	if CrossSite(r) { // also by a link, which could start a long profile
+		http.Error(w, "Another site has sent this request. Profiles are for go tool pprof.", http.StatusForbidden)
+		return
+	}
 	if err := q.Check(); err != nil {
 		http.Error(w, fmt.Sprintf("%v; there are %sprofile?seconds=10, %[2]sheap and %[2]sgoroutine", err, Profiles), http.StatusBadRequest)
 		return
