@@ -133,6 +133,9 @@ func (h *Health) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 	} else {
 		a.Topology = now.Plan.Name
 		p := progressOf(now)
+		for i := range now.Tasks {
+			p.Tasks[i].Problem = problemOf(now.Tasks[i].Marked().Problem) // the answer leaves out what is private
+		}
 		for _, x := range p.Problems() {
 			a.Problems = append(a.Problems, healthProblem(x))
 		}

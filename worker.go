@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"github.com/askback/askback/internal/base/sizes"
+	"github.com/askback/askback/internal/base/withhold"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/worker"
 	"github.com/askback/askback/internal/local"
@@ -59,7 +60,7 @@ func RunIfWorker(t topology.Topology, options ...Option) {
 		err = fmt.Errorf("askback: %s=%.80q: only supervisors set it; unset it", cluster.RoleVariable, role)
 	}
 	if err != nil {
-		fmt.Fprintf(os.Stderr, "%s: %v\n", name, err)
+		fmt.Fprintf(os.Stderr, "%s: %s\n", name, withhold.Passwords(err.Error()))
 	}
 	os.Exit(exit)
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/base/stack"
+	"github.com/askback/askback/internal/base/terminal"
+	"github.com/askback/askback/internal/base/withhold"
 	"github.com/askback/askback/internal/local"
 	"github.com/askback/askback/internal/status"
 )
@@ -92,8 +94,13 @@ func (p *Program) prefixed(texts ...string) string {
 	var all strings.Builder
 	for _, text := range texts {
 		for line := range strings.Lines(text) {
-			fmt.Fprintf(&all, "%s: %s\n", p.Name, strings.TrimRight(line, "\n"))
+			words := strings.TrimLeft(line, "\t")
+			indent := line[:len(line)-len(words)] // as in a stack
+			fmt.Fprintf(&all, "%s: %s%s\n", p.Name, indent, printable(strings.TrimRight(words, "\n")))
 		}
 	}
 	return all.String()
 }
+
+// printable returns a text that may quote the input or a library as one line, without control codes and passwords.
+func printable(text string) string { return terminal.Line(withhold.Passwords(text)) }

@@ -78,10 +78,10 @@ func (p *Program) main(ctx context.Context, args []string, out, complaints io.Wr
 	case err == nil:
 		return 0
 	case errors.As(err, new(*usageError)):
-		fmt.Fprintf(complaints, "%s: %v; --help lists the flags\n", p.Name, err)
+		fmt.Fprint(complaints, p.prefixed(err.Error()+"; --help lists the flags"))
 		return exitUsage
 	case errors.Is(err, errInterrupted):
-		fmt.Fprintf(complaints, "%s: %v\n", p.Name, err)
+		fmt.Fprint(complaints, p.prefixed(err.Error()))
 		return exitInterrupted
 	}
 	p.complain(complaints, err)

@@ -19,6 +19,8 @@ import (
 	"github.com/askback/askback"
 	"github.com/askback/askback/internal/base/capacity"
 	"github.com/askback/askback/internal/base/routine"
+	"github.com/askback/askback/internal/base/terminal"
+	"github.com/askback/askback/internal/base/withhold"
 	"github.com/askback/askback/internal/executor/inject"
 	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/local"
@@ -106,7 +108,7 @@ func (p *Program) runServed(
 		err = p.Done(report)
 	}
 	if report != nil && l.json {
-		err = errors.Join(err, json.NewEncoder(out).Encode(resultOf(t.Name(), report, l.seed, err)))
+		err = errors.Join(err, json.NewEncoder(terminal.JSON(out)).Encode(resultOf(t.Name(), report, l.seed, err)))
 	}
 	if interrupted && report != nil {
 		s.eventTime(report)
@@ -187,7 +189,7 @@ func resultOf(name string, r *askback.Report, seed uint64, err error) result {
 		LostOnWay: r.LostMessages, Reconnects: r.Reconnects, counts: countsOf(r.Totals()),
 	}
 	if err != nil {
-		res.Error = err.Error()
+		res.Error = withhold.Passwords(err.Error())
 	}
 	res.EventTime = eventTimes(r)
 	for _, o := range r.Operators() {
@@ -231,7 +233,7 @@ func (s *story) print(to io.Writer, what, format string, args ...any) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.erase()
-	fmt.Fprintf(to, "%-9s %s\n", what, fmt.Sprintf(format, args...))
+	fmt.Fprintf(to, "%-9s %s\n", what, printable(fmt.Sprintf(format, args...)))
 }
 
 func (s *story) wipe() {

@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/term"
 
+	"github.com/askback/askback/internal/base/terminal"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/client"
 	"github.com/askback/askback/internal/cluster/natscluster"
@@ -124,7 +125,7 @@ func (p *Program) submit(ctx context.Context, args []string, out, complaints io.
 	}
 	view.WriteWarnings(complaints, record)
 	if s.json {
-		return json.NewEncoder(out).Encode(view.OfRecord(record))
+		return json.NewEncoder(terminal.JSON(out)).Encode(view.OfRecord(record))
 	}
 	_, err = fmt.Fprintf(out, "submitted %s as %s: %s\n", record.Spec.Name, record.Instance,
 		cmp.Or(strings.TrimSpace(record.Shortage), view.DrainText(record), string(record.Status)))

@@ -46,6 +46,9 @@ func TestMain(m *testing.M) {
 			if len(args) == 3 && args[0] == "relayed" {
 				return relayed(args[1], args[2]), nil
 			}
+			if len(args) == 3 && args[0] == "failing" {
+				return failingJob(args[1], args[2]), nil
+			}
 			b := numbers(args...)
 			if slices.Contains(args, "secret") { // the topology depends on it: it must be the same here and in workers
 				password, err := askback.Secret("password")

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/spf13/cobra"
 
+	"github.com/askback/askback/internal/base/terminal"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/client"
 	"github.com/askback/askback/internal/cluster/daemon"
@@ -104,7 +105,7 @@ func (s *session) print(answer any, words func()) error {
 
 // jsonLines returns an encoder that leaves the > of channels as it is.
 func jsonLines(w io.Writer) *json.Encoder {
-	e := json.NewEncoder(w)
+	e := json.NewEncoder(terminal.JSON(w))
 	e.SetEscapeHTML(false)
 	return e
 }

@@ -19,7 +19,9 @@ func logsCommand() *cobra.Command {
 behind its worker (supervisor/slot) if there are several. They come from the supervisors, which keep them in files.
 
 With --task only lines of that task's logger are printed; the program's own output belongs to no task. With --follow new
-lines follow until Ctrl-C, also those of workers that start later, wherever they are.`,
+lines follow until Ctrl-C, also those of workers that start later, wherever they are.
+
+The role view reads only the runtime's own messages. Errors and the program's output need the role operate.`,
 		example: `  askback logs wordcount
   askback logs wordcount --task count.1 --follow`,
 		flags: func(cmd *cobra.Command) {

@@ -11,6 +11,7 @@ import (
 
 	_ "github.com/askback/askback/connect/s3" // savepoints at s3://
 	"github.com/askback/askback/internal/base/interrupt"
+	"github.com/askback/askback/internal/base/withhold"
 	"github.com/askback/askback/internal/cluster/daemon"
 )
 
@@ -24,7 +25,7 @@ func main() {
 		if status == exitInterrupted {
 			err = interrupted(err)
 		}
-		for line := range strings.SplitSeq(err.Error(), "\n") { // of several errors each has one
+		for line := range strings.SplitSeq(withhold.Passwords(err.Error()), "\n") { // of several errors each has one
 			fmt.Fprintln(os.Stderr, "askback:", printable(line))
 		}
 		os.Exit(status)

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/askback/askback/internal/base/numeral"
+	"github.com/askback/askback/internal/base/terminal"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/client"
 	"github.com/askback/askback/internal/cluster/view"
@@ -214,7 +215,7 @@ func (p *saving) report(s *session, t savepoint.Turn, v *view.Savepoint) error {
 		v.Removed = append(v.Removed, string(f))
 	}
 	if s.json {
-		return json.NewEncoder(s.out).Encode(v)
+		return json.NewEncoder(terminal.JSON(s.out)).Encode(v)
 	}
 	s.say("%s", savedText(p.schedule.Name, v))
 	return s.failed

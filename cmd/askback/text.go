@@ -7,23 +7,13 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
-	"unicode"
 
+	"github.com/askback/askback/internal/base/terminal"
 	"github.com/askback/askback/internal/eventtime"
 )
 
 // printable makes a line of text fit for a terminal: text from others must neither move the cursor nor add lines.
-func printable(text string) string {
-	return strings.Map(func(r rune) rune {
-		switch {
-		case r == '\n', r == '\t':
-			return ' '
-		case unicode.IsControl(r), unicode.Is(unicode.Cf, r):
-			return '�'
-		}
-		return r
-	}, text)
-}
+func printable(text string) string { return terminal.Line(text) }
 
 // writeTable prints rows below a head, in columns.
 func writeTable(w io.Writer, head []string, rows [][]string) error {

@@ -26,7 +26,7 @@ var (
 	ErrChanged = failure.New(failure.InputGone, "input files have changed")
 	// ErrContent is returned by Next for an archive of a format that is not supported, and for compressed or encoded text
 	// that is damaged or cut short.
-	ErrContent = errors.New("file cannot be read as text")
+	ErrContent = failure.New(failure.Unknown, "file cannot be read as text")
 	// ErrLongLine is returned by Next for a line longer than MaxLine, when Cut is not given. For Read and Follow it
 	// is the cause of a record longer than MaxRecord.
 	ErrLongLine = scan.ErrLongLine

@@ -18,6 +18,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/base/withhold"
 	"github.com/askback/askback/msgid"
 )
@@ -124,7 +125,7 @@ func (e *endpoint) request(ctx context.Context, body []byte, key [16]byte) (a an
 	}
 	switch {
 	case err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
-		a.err = fmt.Errorf("%s: no answer within %v (Config.Timeout)", who, e.Timeout)
+		a.err = failure.Unknown.Errorf("%s: no answer within %v (Config.Timeout)", who, e.Timeout)
 	case err != nil:
 		a.err = fmt.Errorf("%s: %.*q", who, maxQuoted, e.hide(err.Error(), secrets))
 	default:
@@ -134,7 +135,9 @@ func (e *endpoint) request(ctx context.Context, body []byte, key [16]byte) (a an
 			target = fmt.Sprintf(" to %.*q", maxQuoted, to.Scheme+"://"+to.Host+e.hide(to.Path, secrets))
 		}
 		a.err = fmt.Errorf("%s: %d %s%s%s", who, response.StatusCode, http.StatusText(response.StatusCode), target, a.advice())
+		a.err = failure.Declare(a.err, fmt.Sprint(response.StatusCode, " ", http.StatusText(response.StatusCode)))
 	}
+	a.err = failure.Declare(a.err, who)
 	return a
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/msgid"
 )
@@ -268,7 +269,8 @@ func (s *publisher) failure(ctx context.Context, m *outgoing, err error) error {
 	case hopeless(err):
 		return bolt.Permanent(s.rejected(m, err))
 	}
-	return bolt.Outage(s.rejected(m, fmt.Errorf("given up after %v: %w", s.Timeout, s.forbidden(err, m.Subject))))
+	err = s.rejected(m, fmt.Errorf("given up after %v: %w", s.Timeout, s.forbidden(err, m.Subject)))
+	return bolt.Outage(failure.Declare(err, "jetstream: stream "+s.Stream+" does not take"))
 }
 
 // forbidden adds to an error that the connection may not publish to a subject, if that is so.

@@ -21,6 +21,7 @@ import (
 	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/base/stack"
+	"github.com/askback/askback/internal/base/terminal"
 	"github.com/askback/askback/internal/connector/localrun"
 	"github.com/askback/askback/internal/status/refusals"
 	"github.com/askback/askback/internal/stored"
@@ -167,7 +168,7 @@ func (r *receiver) notice(level slog.Level, format string, args ...any) {
 	if text := fmt.Sprintf(format, args...); r.run != nil && r.run.Notice != nil {
 		r.run.Notice(level, r.name, text)
 	} else {
-		slog.Log(context.Background(), level, text, "source", r.name)
+		slog.Log(context.Background(), level, terminal.Line(text), "source", r.name)
 	}
 }
 

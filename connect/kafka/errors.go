@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/failure"
 )
 
 // A secretError is that of a function of the Config.
@@ -51,7 +52,10 @@ func (c Config) explain(doing string, err error) error {
 	if errors.Is(err, io.EOF) { // which must not be taken for the end of an input
 		err = errors.New(err.Error())
 	}
-	return class(fmt.Errorf("kafka: %s: %w%s", doing, err, remedy))
+	if code, ok := errors.AsType[*kerr.Error](err); ok {
+		err = failure.Declare(err, code.Message)
+	}
+	return class(failure.Declare(fmt.Errorf("kafka: %s: %w%s", doing, err, remedy), "kafka", remedy))
 }
 
 func (c Config) classify(err error) (class func(error) error, remedy string) {

@@ -86,7 +86,7 @@ func waitsForGoodRecord(t *testing.T, b *kafkatest.Broker) {
 	w := newWatched(t).of(rows).becomes("a=1 b=1")
 	putRows(b, topic, 0, "secret=x", "a=y", "b=2", "a")
 	w.shows(topic+"/0@3", "key secret")
-	if public := string(withhold.Line([]byte(w.problems()))); strings.Contains(public, "secret") {
+	if public := withhold.Text(w.problems()); strings.Contains(public, "secret") {
 		t.Errorf("all users see %q", public)
 	}
 	w.stop()

@@ -3,10 +3,10 @@ package postgres
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/connector/sink"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/msgid"
@@ -68,7 +68,7 @@ func (s *core) tryClaim(restored bool) error {
 	return s.rt.Try(s.rt.Context(), func(ctx context.Context) error {
 		err := s.claim(ctx, restored)
 		if remedyFor(err) != "" && s.rt.Parked() { // a savepoint needs no table
-			return bolt.Outage(errors.New(err.Error()))
+			return bolt.Outage(failure.Flat(err))
 		}
 		return err
 	})

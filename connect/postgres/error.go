@@ -44,6 +44,17 @@ func (e *RejectedError) Error() string {
 // Unwrap returns the database's answer.
 func (e *RejectedError) Unwrap() error { return e.Err }
 
+// publicPhrases returns the text without the row and the database's answer, which may quote the row.
+func (e *RejectedError) publicPhrases() []string {
+	if e.ID.Channel.Source == e.ID.Channel.Target {
+		return []string{
+			fmt.Sprintf("postgres: table %s refuses row", e.Table),
+			fmt.Sprintf("value %d of task %v", e.ID.Seq, e.ID.Channel.Target),
+		}
+	}
+	return []string{fmt.Sprintf("postgres: table %s refuses tuple %v with row", e.Table, e.ID)}
+}
+
 // refuses reports whether rows are, or may be, to blame for an error.
 func refuses(err error) bool {
 	return errors.As(err, new(*RejectedError)) || isRefusal(err)
@@ -54,7 +65,8 @@ func (c *Config) in(task bolt.Task, err error) error {
 	if refuses(err) {
 		return err
 	}
-	err = fmt.Errorf("postgres: task %v, table %s: %w", task.Alias, c.Table, err)
+	where := fmt.Sprintf("postgres: task %v, table %s", task.Alias, c.Table)
+	err = failure.Declare(fmt.Errorf("%s: %w", where, err), where)
 	switch {
 	case bolt.IsOutage(err), bolt.IsPermanent(err):
 		return err
@@ -70,9 +82,11 @@ func (c *Config) in(task bolt.Task, err error) error {
 
 // whole marks the refusal of a row as permanent where it comes too late for the row alone to fail.
 func (c *Config) whole(err error) error {
-	if !errors.As(err, new(*RejectedError)) || bolt.IsPermanent(err) {
+	rejected, is := errors.AsType[*RejectedError](err)
+	if !is || bolt.IsPermanent(err) {
 		return err
 	}
+	err = failure.Declare(err, rejected.publicPhrases()...)
 	const remedy = "repair the table or the program and resume, or give the sink DeadLetters or Drop"
 	return bolt.Permanent(failure.WithRemedy(err, remedy))
 }

@@ -81,7 +81,7 @@ func TestFollowBadRowFailsAStream(t *testing.T) {
 	suite.System(t)
 	w := newWorld(t, nullable+"INSERT INTO t VALUES (4711, NULL)")
 	text := w.start(counted(new(atomic.Int64))).fails(`table t: column "n"`, "make the field a pointer", "4711")
-	if shown := string(withhold.Line([]byte(text))); strings.Contains(shown, "4711") {
+	if shown := withhold.Text(text); strings.Contains(shown, "4711") {
 		t.Errorf("the key is not withheld: %s", shown)
 	}
 }

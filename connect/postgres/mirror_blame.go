@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/base/withhold"
 	tables "github.com/askback/askback/table"
 )
@@ -18,8 +19,9 @@ func refusesRow(table, remedy, column, private string) error {
 	if column != "" {
 		culprit = fmt.Sprintf("Its column %q", column)
 	}
-	return fmt.Errorf("postgres: table %s refuses a row, and stays at its last good round: %s. %s %s %s",
-		table, remedy, culprit, withhold.AtTuple, private)
+	public := fmt.Sprintf("postgres: table %s refuses a row, and stays at its last good round: %s. %s %s",
+		table, remedy, culprit, withhold.AtTuple)
+	return failure.Declare(errors.New(public+" "+private), public)
 }
 
 const correctIt = "correct the row, or change the table"

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/connector/sink"
 	"github.com/askback/askback/internal/stored/rules"
 )
@@ -132,7 +133,7 @@ func (m *mirror) Claim(ctx context.Context) (position string, err error) {
 			})
 	})
 	if remedyFor(err) != "" && m.writer.Parked() { // a savepoint needs no table
-		return "", bolt.Outage(errors.New(err.Error()))
+		return "", bolt.Outage(failure.Flat(err))
 	} else if err != nil {
 		return "", m.of.in(d.task, err)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/stdlib"
 
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/base/withhold"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/suite"
@@ -178,7 +179,7 @@ func TestMirrorTargets(t *testing.T) {
 			s.do(tables.Insert, good(3), good(4), c.bad, good(6)).do(tables.Delete, good(1))
 			check(t, s.mark(tables.Commit, 5).send())
 			failsWith(t, s.refused, config.Table, "(id)=(5)", fmt.Sprintf("column %q", c.column))
-			public := string(withhold.Line([]byte(s.refused.Error())))
+			public := withhold.Text(failure.Marked(s.refused, s.refused.Error()))
 			if strings.Contains(public, "secret") || strings.Contains(public, "(5)") {
 				t.Errorf("anybody may read %s", public)
 			}

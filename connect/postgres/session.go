@@ -9,6 +9,9 @@ import (
 	"strconv"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/askback/askback/internal/base/failure"
 )
 
 // The sink keeps nothing in its session, neither a setting nor a prepared statement. A pooler may give each transaction
@@ -20,11 +23,11 @@ func (d *database) connect(ctx context.Context) (err error) {
 	}
 	if d.db == nil {
 		if d.db, err = d.open(); err != nil {
-			return fmt.Errorf("open: %w", err)
+			return failure.Unknown.Errorf("open: %w", withoutDSN(err))
 		}
 	}
 	if d.conn, err = d.db.Conn(ctx); err != nil {
-		return fmt.Errorf("connect: %w", err)
+		return failure.Unknown.Errorf("connect: %w", withoutDSN(err))
 	}
 	// By default pgx prepares each statement under a name, and keeps it. We try the option against that, rather than look at
 	// the driver's type, which may be a wrapper. To another driver it is one parameter too many.
@@ -34,6 +37,16 @@ func (d *database) connect(ctx context.Context) (err error) {
 		err = d.exec(ctx, "SELECT 1")
 	}
 	return err
+}
+
+// withoutDSN replaces the error of an invalid connection string. It quotes that string, and in an invalid
+// one nobody can tell where the password is.
+func withoutDSN(err error) error {
+	if _, is := errors.AsType[*pgconn.ParseConfigError](err); !is {
+		return err
+	}
+	return failure.New(failure.Setting,
+		"Config.Open gives no valid connection string, or one that names a file which cannot be read")
 }
 
 func (d *database) disconnect() {

@@ -18,19 +18,19 @@ var (
 	// ErrUnknown occurs when the answer was lost: the entry is in the log, or not, or will be later. A Writer
 	// settles this itself and returns ErrUnknown only if its context ends first; the record may then still turn
 	// up in the log, and the Writer takes account of that at its next append.
-	ErrUnknown = errors.New("no answer from the task log")
+	ErrUnknown = failure.New(failure.Unknown, "no answer from the task log")
 	// ErrFull occurs when the log has no room. The entry was not appended.
-	ErrFull = errors.New("the task log is full")
+	ErrFull = failure.New(failure.Unknown, "the task log is full")
 	// ErrGone occurs when the whole log has vanished. A live task calls Rebegin.
-	ErrGone = errors.New("the task log has vanished")
+	ErrGone = failure.New(failure.Unknown, "the task log has vanished")
 	// ErrTooLarge occurs when an entry is larger than the log takes. The entry was not appended.
-	ErrTooLarge = errors.New("the entry is too large for the task log")
+	ErrTooLarge = failure.New(failure.Unknown, "the entry is too large for the task log")
 )
 
 // Errors of a Writer and of Open.
 var (
 	// ErrFenced occurs when a higher incarnation of the alias has begun: this one must stop. See FencedError.
-	ErrFenced = errors.New("fenced by a newer incarnation")
+	ErrFenced = failure.New(failure.Unknown, "fenced by a newer incarnation")
 	// ErrWentBack occurs when the log is older than the last entry that this writer knows: it has lost its newest entries,
 	// or was restored from a copy. A live task calls Rebegin. See WentBackError.
 	ErrWentBack = failure.New(failure.Damaged, "the task log went back")

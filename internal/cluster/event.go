@@ -52,6 +52,7 @@ type Event struct {
 	Text     string          `json:"text"`         // in words, one line
 	Recovery *Recovery       `json:"recovery,omitempty"`
 	Failure  *status.Failure `json:"failure,omitempty"` // of a task that has failed for good
+	Marked   bool            `json:"marked,omitempty"`  // see Heartbeat.Marked
 }
 
 // A Recovery describes how a task was restored. Times are in milliseconds.

@@ -60,6 +60,9 @@ type Heartbeat struct {
 	Standbys []status.Standby `json:"standbys,omitempty"`
 	Export   *ExportStatus    `json:"export,omitempty"`
 	Import   *ImportStatus    `json:"import,omitempty"`
+
+	// Marked tells that its texts have the marks of package withhold. Those of earlier releases have none.
+	Marked bool `json:"marked,omitempty"`
 }
 
 // A HostHeartbeat is a supervisor's report of itself, sent every HeartbeatEvery.

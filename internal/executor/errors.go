@@ -5,6 +5,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/channel"
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/keyed/changelog"
 	"github.com/askback/askback/internal/recovery"
@@ -15,14 +16,15 @@ import (
 )
 
 // ErrKilled is the end of an incarnation by Kill.
-var ErrKilled = errors.New("killed")
+var ErrKilled = failure.New(failure.Unknown, "killed")
 
 // errJoin is the end of an incarnation that could not join the transport.
-var errJoin = errors.New("join the transport")
+var errJoin = failure.New(failure.Unknown, "join the transport")
 
 // errOutdated is the end of an incarnation that began while the coordinator decided on a newer checkpoint. That is no failure
 // of the task. It cannot repeat without end, for each time takes a new decision.
-var errOutdated = errors.New("a newer checkpoint was committed while the task was restored")
+var errOutdated = failure.New(failure.Unknown,
+	"a newer checkpoint was committed while the task was restored")
 
 // permanent reports whether a restart cannot cure an error.
 func permanent(err error) bool {

@@ -54,6 +54,21 @@ func (e *Executor) Info() Info {
 	return i
 }
 
+// Marked returns the record as it leaves a worker: its private texts have the marks of package withhold.
+func (i *Info) Marked() status.Task {
+	t := i.Task
+	t.Error = status.Marked(status.OfTask(t.Alias, i.Err), t.Error)
+	t.LogError = status.Marked(i.LogErr, t.LogError)
+	if t.Failure != nil {
+		t.Failure = status.MarkedFailure(t.Alias, i.Err)
+	}
+	if t.Problem != nil {
+		t.Problem = new(*t.Problem)
+		t.Problem.Text = t.Problem.Marked
+	}
+	return t
+}
+
 // fail notes the state that an error has led to; nil forgets the last error.
 func (i *Info) fail(to status.State, err error) {
 	i.State, i.Err, i.Error, i.Failure = to, err, "", nil

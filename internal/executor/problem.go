@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/base/failure"
+	"github.com/askback/askback/internal/base/withhold"
 	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/status"
@@ -30,7 +31,7 @@ func (in *incarnation) waits(i *Info, hardBound int) (s stall) {
 	since, away := in.core.Away()
 	switch st := in.core.Status(); {
 	case away != nil:
-		s.kind, s.text, s.since = health.Outage, outside(away.Error()), since
+		s.kind, s.text, s.since = health.Outage, outside(status.Marked(away, away.Error())), since
 	case st.Unlogged:
 		s.kind = health.Log
 	case in.core.Full():
@@ -162,13 +163,13 @@ func (e *Executor) Problem() *health.Problem {
 	case e.info.State == status.Failed:
 		return nil
 	case away != nil && now.Sub(awaySince) >= longStreak:
-		p.Kind, p.Since, p.Text = health.Outage, awaySince, outside(away.Error())
+		p.Kind, p.Since, p.Text = health.Outage, awaySince, outside(status.Marked(away, away.Error()))
 	case call.For >= stuck:
 		p.Kind, p.Since, p.Text = health.Call, now.Add(-call.For), call.problem()
 	case e.current == nil && !e.begunAt.IsZero() && now.Sub(e.begunAt) >= stuck:
 		p.Kind, p.Since, p.Text = s.starting(e.begunAt, now)
 	case log != nil && now.Sub(log.since) >= longStreak:
-		p.Kind, p.Since, p.Text = health.Log, log.since, fmt.Sprintf("cannot write its log: %v", log.err)
+		p.Kind, p.Since, p.Text = health.Log, log.since, "cannot write its log: "+status.Marked(log.err, log.err.Error())
 	case s.err != nil && now.Sub(s.since) >= longStreak && (s.outage || s.failures >= manyFailures):
 		p.Since = s.since
 		p.Kind, p.Text = s.problem()
@@ -179,7 +180,7 @@ func (e *Executor) Problem() *health.Problem {
 			p.WaitsFor = &peer
 		}
 	case bad > 0:
-		p.Kind, p.Since, p.Text = health.BadRows, badSince, health.StaleResult(bad, firstBad)
+		p.Kind, p.Since, p.Text = health.BadRows, badSince, health.StaleResult(bad, status.Marked(firstBad, firstBad.Error()))
 	case refuses != "":
 		p.Kind, p.Since, p.Text = health.Refused, refusesSince, refuses
 	case e.warning.kind != "":
@@ -187,13 +188,14 @@ func (e *Executor) Problem() *health.Problem {
 	default:
 		return nil
 	}
-	p.Text = fmt.Sprintf("operator %q, task %v %s", e.info.Alias.Operator, e.info.Alias, p.Text)
+	p.Marked = fmt.Sprintf("operator %q, task %v %s", e.info.Alias.Operator, e.info.Alias, p.Text)
+	p.Text = withhold.Reveal(p.Marked)
 	return p
 }
 
 // problem returns the kind and the text of a streak of failures, without the stack of a panic.
 func (s *streak) problem() (health.Kind, string) {
-	cause := failure.Line(s.err)
+	cause := status.Marked(s.err, failure.Line(s.err))
 	if s.outage {
 		return health.Outage, outside(cause)
 	}
@@ -205,7 +207,7 @@ func (s *streak) problem() (health.Kind, string) {
 func (s *streak) starting(since, now time.Time) (health.Kind, time.Time, string) {
 	text := fmt.Sprintf("has been starting for %d s", int(now.Sub(since).Seconds()))
 	if s.outage {
-		cause := failure.Line(s.err)
+		cause := status.Marked(s.err, failure.Line(s.err))
 		return health.Outage, s.since, text + " after an outage, and may still wait for the outside: " + cause
 	}
 	return health.Call, since, text + ": it reads large state, its input, output or log does not answer, or Prepare, Open or Restore does not return"

@@ -8,6 +8,7 @@ import (
 
 	"github.com/askback/askback/internal/base/profile"
 	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/internal/base/withhold"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/task"
@@ -79,7 +80,7 @@ func (s *Standby) follow(ctx context.Context, core *task.Standby, last time.Dura
 	st := &s.status
 	st.StateBytes, st.Loads = bytes, core.Loads()
 	if err != nil {
-		st.Ready, st.Error = st.Ready && warm, status.OneLine(err)
+		st.Ready, st.Error = st.Ready && warm, status.MarkedLine(err)
 		if errors.Is(err, checkpoint.ErrDamaged) && last < followCold { // the task may have purged a file, and nothing is damaged
 			st.Error = "the log no longer has what it was reading; it tries the newest snapshot"
 		}
@@ -106,6 +107,13 @@ func (s *Standby) set(f func(*status.Standby)) {
 
 // Status returns how the standby stands. It does not block.
 func (s *Standby) Status() status.Standby {
+	st := s.Marked()
+	st.Error = withhold.Reveal(st.Error)
+	return st
+}
+
+// Marked is Status with the marks of package withhold.
+func (s *Standby) Marked() status.Standby {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	st := s.status

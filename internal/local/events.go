@@ -8,6 +8,8 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/askback/askback/internal/base/terminal"
+	"github.com/askback/askback/internal/base/withhold"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/task/unsaved"
 	"github.com/askback/askback/internal/transport/natschan"
@@ -89,7 +91,7 @@ var ErrWarning = errors.New("warning")
 
 // tell logs an event, and reports it.
 func (r *run) tell(level slog.Level, e Event) {
-	r.opt.Log.Log(context.Background(), level, e.String())
+	r.opt.Log.Log(context.Background(), level, terminal.Line(withhold.Passwords(e.String())))
 	if r.opt.OnEvent != nil {
 		r.opt.OnEvent(e)
 	}

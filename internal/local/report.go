@@ -6,11 +6,13 @@ import (
 	"slices"
 	"time"
 
+	"github.com/askback/askback/internal/base/withhold"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/history"
 	"github.com/askback/askback/internal/cluster/worker"
 	"github.com/askback/askback/internal/executor"
 	"github.com/askback/askback/internal/savepoint"
+	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/internal/transport/natschan"
 	"github.com/askback/askback/strategy"
@@ -139,7 +141,7 @@ func (r *run) logProblems(known []health.Problem) []health.Problem {
 }
 
 func (r *run) onRecovery(rec executor.Recovery) {
-	r.note(worker.Recovered(rec))
+	r.note(worker.Recovered(rec, status.OneLine))
 	r.mu.Lock()
 	if r.rescuing {
 		r.mu.Unlock()
@@ -164,8 +166,11 @@ func (r *run) problem(n int, p *health.Problem, store error) *health.Problem {
 	if t := r.plan.Tasks[n]; store != nil && r.strategy.Keeps(t.Operator) && (p == nil || p.Kind != health.Call) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		text := fmt.Sprintf("operator %q, task %v cannot write its log: %v", t.Operator.Name, t.Alias, store)
-		return &health.Problem{Task: t.Alias, Kind: health.Log, Since: r.storeSince, Text: text}
+		cause := status.Marked(store, store.Error())
+		text := fmt.Sprintf("operator %q, task %v cannot write its log: %s", t.Operator.Name, t.Alias, cause)
+		return &health.Problem{
+			Task: t.Alias, Kind: health.Log, Since: r.storeSince, Text: withhold.Reveal(text), Marked: text,
+		}
 	}
 	return p
 }

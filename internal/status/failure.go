@@ -8,6 +8,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/base/stack"
+	"github.com/askback/askback/internal/base/withhold"
 	"github.com/askback/askback/msgid"
 )
 
@@ -45,7 +46,8 @@ func FailureOf(alias msgid.Alias, err error) *Failure {
 	}
 	f.Cause = near + OneLine(err)
 	if p := (*bolt.PanicError)(nil); errors.As(err, &p) {
-		f.Cause = Shorten(fmt.Sprintf("%spanic: %v\n%s", near, p.Value, stack.UserFirst(p.Stack)), maxCause)
+		value := withhold.Passwords(fmt.Sprint(p.Value))
+		f.Cause = Shorten(fmt.Sprintf("%spanic: %s\n%s", near, value, stack.UserFirst(p.Stack)), maxCause)
 	}
 	return f
 }

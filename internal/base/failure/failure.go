@@ -10,8 +10,11 @@
 //		err = failure.WithRemedy(err, "--restore goes on from the restore point")
 //	}
 //
-// Code decides by the cause, never by the text. The private part of an error, which quotes the user's
-// data, must stay recognizable in records and logs. So it follows a mark of package withhold.
+// Code decides by the cause, never by the text.
+//
+// The text of an error may quote the user's data, so it is private: only those who may read state see it.
+// Public are the fields Public and Remedy, the format of Cause.Errorf without its arguments, the phrases of
+// Declare, and a few fixed texts such as "connection refused". Marked tells the two apart.
 package failure
 
 import (
@@ -19,6 +22,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/askback/askback/internal/base/withhold"
 )
 
 // A Cause is the kind of a failure. Its values travel between processes, so they never change.
@@ -47,9 +52,9 @@ const (
 	Setting Cause = "setting"
 )
 
-// Errorf is fmt.Errorf for an error with this cause.
+// Errorf is fmt.Errorf for an error with this cause. The words of the format are public, the arguments are not.
 func (c Cause) Errorf(format string, args ...any) error {
-	return WithCause(fmt.Errorf(format, args...), c)
+	return WithCause(Declare(fmt.Errorf(format, args...), wordsOf(format)...), c)
 }
 
 // NeedsRestore reports whether the cause keeps a job from replaying its log. Only then does a start
@@ -63,7 +68,7 @@ func (c Cause) NeedsRestore() bool {
 type Error struct {
 	Cause  Cause  // Unknown: that of Err
 	Public string // what has failed; anyone who may see the job may read it
-	Remedy string // one thing to do, which replaces the remedy of Err; "": that of Err
+	Remedy string // one thing to do, which is public and replaces the remedy of Err; "": that of Err
 	Err    error  // may be nil
 
 	final bool // Remedy replaces that of Err even if it is ""
@@ -134,7 +139,7 @@ func RemedyOf(err error) string {
 	return ""
 }
 
-// Text returns the text of err without any remedy; "" if err is nil.
+// Text returns the text of err without any remedy or password; "" if err is nil.
 func Text(err error) string {
 	if err == nil {
 		return ""
@@ -145,7 +150,7 @@ func Text(err error) string {
 			text = strings.Replace(text, "\n"+e.Remedy, "", 1)
 		}
 	}
-	return text
+	return withhold.Passwords(text)
 }
 
 // Line returns the first line of the text of err, and its remedy on the same line.

@@ -9,10 +9,13 @@ import (
 
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
+
+	"github.com/askback/askback/internal/base/terminal"
 )
 
 // New returns a zap logger that hands every entry to a handler: level, time, message, and fields as attributes. The
-// name of a logger is the attribute "logger", and its stack the attribute "stack".
+// name of a logger is the attribute "logger", and its stack the attribute "stack". The message loses its
+// control codes: the default handler escapes only those of attributes.
 func New(h slog.Handler) *zap.Logger { return zap.New(core{h}) }
 
 // A core is a zapcore.Core on a handler.
@@ -45,7 +48,7 @@ func (c core) Check(e zapcore.Entry, to *zapcore.CheckedEntry) *zapcore.CheckedE
 
 // Write implements zapcore.Core.
 func (c core) Write(e zapcore.Entry, fields []zapcore.Field) error {
-	r := slog.NewRecord(e.Time, level(e.Level), e.Message, e.Caller.PC)
+	r := slog.NewRecord(e.Time, level(e.Level), terminal.Line(e.Message), e.Caller.PC)
 	if e.LoggerName != "" {
 		r.AddAttrs(slog.String("logger", e.LoggerName))
 	}

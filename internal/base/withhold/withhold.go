@@ -1,57 +1,73 @@
-// Package withhold removes the contents of failing tuples from what a user gets who may not read state.
+// Package withhold removes private text from what a user gets who may not read state.
 //
-// The text of a bolt.TupleError is copied into reasons, problems, events, recoveries and logs, also
-// by workers of earlier releases. So the private part of a text follows a mark, which is sought in whole
-// answers, and a new field cannot leak it. The cause goes too: errors often quote the value.
+// The text of an error is copied into reasons, problems, events and recoveries, and those are stored.
+// So its private parts carry marks, which are sought in whole answers, and a new field cannot leak them:
+//
+//   - A process marks a text where it leaves the process: by Private, or by failure.Marked for an error.
+//   - Whoever answers a user calls JSON or Text for the role view, and Reveal for the others.
+//
+// A text may be cut anywhere, for a part that is not closed is private to the end.
+// Earlier releases have other marks, which hold too; see earlier.go. The output of a worker has no
+// marks, and is private unless log.go lists it.
 package withhold
 
 import (
-	"bytes"
-	"encoding/json"
 	"regexp"
+	"strings"
 )
 
-// Note stands in place of what is removed.
-const Note = "(contents and cause are shown only to those who may read state)"
+// Note stands in place of the last part of a text that is removed, and an ellipsis in place of the others.
+const Note = "(withheld: needs the role operate)"
 
-// The marks. Stored records and the logs of earlier releases have them, so they never change.
+// The marks around a private part. They are stored, so they never change. Neither JSON nor %q escapes them.
 const (
-	// AtTuple precedes a space, perhaps a message id, and then the private part, to the end of the text.
-	AtTuple = "could not process tuple"
-	// GivenUp is the message of a log entry that is private from its field "error" on.
-	GivenUp = "tuple given up"
-)
-
-const (
-	rest    = `(?:[^"\\]|\\.)*` // of a string in JSON
-	atTuple = `(` + AtTuple + `(?: [\w.:-]+(?:>|\\u003e)[\w.-]+#\d+)?) `
+	begin = "⟦‹"
+	end   = "›⟧"
 )
 
 var (
-	inText  = regexp.MustCompile(atTuple + `.*`)
-	inJSON  = regexp.MustCompile(atTuple + rest)
-	failure = regexp.MustCompile(`"tuple":"` + rest + `","cause":"` + rest)
-	givenUp = regexp.MustCompile(`("msg":"` + GivenUp + `".*?"error":").*`)
+	unmark = strings.NewReplacer(begin, "", end, "")
+	defuse = strings.NewReplacer(begin, "⟦ ‹", end, "› ⟧")
 
-	// The name by which a tuple is skipped ends in a hash of its contents, which would confirm a guess.
-	skipField = regexp.MustCompile(`,"skip":"` + rest + `"|,"skips":\[(?:"` + rest + `",?)*\]`)
-	skipText  = regexp.MustCompile(`(tuple [^ "]+:)[0-9a-f]{12}\b`)
+	markedInJSON = regexp.MustCompile(begin + rest)
 )
 
-// JSON returns an answer without the contents of tuples.
-func JSON(text []byte) []byte {
-	text = inJSON.ReplaceAll(text, []byte("$1 "+Note))
-	text = skipText.ReplaceAll(skipField.ReplaceAll(text, nil), []byte("${1}…"))
-	return failure.ReplaceAll(text, []byte(`"cause":"`+Note))
+// Private marks a whole text as private. No mark within it can end that.
+func Private(text string) string {
+	if text == "" {
+		return ""
+	}
+	text = strings.ToValidUTF8(text, "\ufffd") // if invalid bytes were dropped later, a mark could form
+	return begin + defuse.Replace(Reveal(text)) + end
 }
 
-// Line is JSON for a line of a worker's output, which may be any text.
-func Line(line []byte) []byte {
-	if !bytes.Contains(line, []byte("tuple")) {
-		return line
+// Reveal returns a text, or JSON, with its private parts and without their marks.
+func Reveal(text string) string { return unmark.Replace(text) }
+
+// Text returns a text without its private parts.
+func Text(text string) string { return withoutParts(earlierText(text)) }
+
+// JSON returns an answer without the private parts of its strings.
+func JSON(text []byte) []byte {
+	return markedInJSON.ReplaceAllFunc(earlierJSON(text), func(marked []byte) []byte {
+		return []byte(withoutParts(string(marked)))
+	})
+}
+
+// withoutParts replaces the parts between marks.
+func withoutParts(text string) string {
+	var open strings.Builder
+	for {
+		before, after, found := strings.Cut(text, begin)
+		open.WriteString(before)
+		if !found {
+			return open.String()
+		}
+		_, text, _ = strings.Cut(after, end)
+		if strings.Contains(text, begin) {
+			open.WriteString("…")
+		} else {
+			open.WriteString(Note)
+		}
 	}
-	if line = givenUp.ReplaceAll(line, []byte("${1}"+Note+`"}`)); json.Valid(line) {
-		return JSON(line)
-	}
-	return inText.ReplaceAll(line, []byte("$1 "+Note))
 }

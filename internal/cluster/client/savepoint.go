@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/cluster"
@@ -110,7 +111,7 @@ func (c *Client) endSavepoint(ctx context.Context, of *cluster.SavepointRequest,
 	case ctx.Err() != nil:
 		q.Failed = "its command was interrupted"
 	default:
-		q.Failed = failed.Error()
+		q.Failed = failure.Marked(failed, failed.Error())
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
 	defer cancel()

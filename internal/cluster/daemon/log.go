@@ -9,6 +9,8 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 	"golang.org/x/term"
+
+	"github.com/askback/askback/internal/base/terminal"
 )
 
 // NewLogger returns a logger that writes each line at once. The format "" is the settings' default.
@@ -37,5 +39,5 @@ func NewLogger(least, format string, to io.Writer) (*zap.Logger, error) {
 	default:
 		return nil, fmt.Errorf("log-format %.40q: want json or text", format)
 	}
-	return zap.New(zapcore.NewCore(encoder, zapcore.Lock(zapcore.AddSync(to)), level)), nil
+	return zap.New(zapcore.NewCore(encoder, zapcore.Lock(zapcore.AddSync(terminal.JSON(to))), level)), nil
 }

@@ -14,6 +14,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/askback/askback/internal/base/build"
+	"github.com/askback/askback/internal/base/terminal"
+	"github.com/askback/askback/internal/base/withhold"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/settings"
@@ -26,7 +28,7 @@ func Main(cmd *cobra.Command) {
 	err := Execute(ctx, cmd)
 	stop()
 	if err != nil {
-		fmt.Fprintf(os.Stderr, "%s: %v\n", cmd.Name(), err)
+		fmt.Fprintf(os.Stderr, "%s: %s\n", cmd.Name(), strings.Map(terminal.Rune, withhold.Passwords(err.Error())))
 		os.Exit(exitStatus(err))
 	}
 }

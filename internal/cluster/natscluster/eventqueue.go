@@ -46,6 +46,7 @@ func (e *EventQueue) Publish(event cluster.Event) {
 		event.At = time.Now()
 	}
 	event.Shorten()
+	event.Marked = true
 	data, err := json.Marshal(event)
 	if err != nil || event.Instance != "" && event.Instance.Check() != nil {
 		e.dropped.Add(1)

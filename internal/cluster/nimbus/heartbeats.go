@@ -40,6 +40,7 @@ func (t *term) onWorkerHeartbeat(m *nats.Msg) {
 	if natscluster.FromStream(m) || json.Unmarshal(m.Data, b) != nil || b.Slot.Check() != nil || m.Subject != t.subjects.WorkerHeartbeat(b.Slot) {
 		return
 	}
+	b.Mark()
 	t.enqueueHeartbeat(m.Subject, false, func() { t.Core.WorkerHeartbeat(at, b); t.lookSoon() })
 }
 

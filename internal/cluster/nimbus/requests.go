@@ -62,6 +62,9 @@ func (t *term) explain(ctx context.Context, _ sender, q *cluster.ExplainRequest,
 			before, err = natscluster.ReadEvents(ctx, t.nc, t.subjects, string(earlier[i]), max(0, q.Limit-len(events)))
 			events = append(before, events...)
 		}
+		for i := range events {
+			events[i].Mark()
+		}
 		return cluster.ExplainReply{Events: events, Lost: lost, Failure: failure}, err
 	})
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/nats-io/nats.go/micro"
 	"go.uber.org/zap"
 
-	"github.com/askback/askback/internal/base/withhold"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/nimbus/loop"
@@ -132,16 +131,17 @@ type reply struct {
 	nc  *nats.Conn
 	to  string // "": no answer is expected
 	log *zap.Logger
-	// withholds is set for a user who may not see the contents of tuples.
+	// withholds is set for a user who may not read private text.
 	withholds bool
 }
 
 // send answers with a value, or with an error.
 func (r reply) send(value any, err error) {
-	if r.withholds && err == nil {
-		var text []byte
-		text, err = json.Marshal(value)
-		value = json.RawMessage(withhold.JSON(text))
+	if err == nil {
+		value, err = readable(value, r.withholds)
+	}
+	if err != nil {
+		err = readableError(err, r.withholds)
 	}
 	if err := natscluster.Reply(r.nc, r.to, value, err); err != nil {
 		r.log.Warn("an answer was not sent", zap.Error(err))

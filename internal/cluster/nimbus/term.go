@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/askback/askback/internal/base/routine"
+	"github.com/askback/askback/internal/base/withhold"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/history"
 	"github.com/askback/askback/internal/cluster/nimbus/core"
@@ -227,7 +228,7 @@ func (t *term) takeHeartbeats() {
 // publish keeps events, and logs them.
 func (t *term) publish(events ...cluster.Event) {
 	for _, e := range events {
-		t.log.Info(string(e.Kind), zap.String("instance", string(e.Instance)), zap.String("text", e.Text))
+		t.log.Info(string(e.Kind), zap.String("instance", string(e.Instance)), zap.String("text", withhold.Reveal(e.Text)))
 		t.events.Publish(e)
 	}
 }

@@ -45,7 +45,7 @@ type ending struct {
 	report report // its last words on standard error
 }
 
-// cause returns why it ended, in words.
+// cause returns why it ended, in words, with the marks of package withhold.
 func (e *ending) cause() string {
 	switch {
 	case e.hung != "":
@@ -61,9 +61,9 @@ func (e *ending) cause() string {
 	case e.signal != 0 || !e.known || e.report.line == "":
 		return e.exit.String()
 	case e.report.reason || e.permanent(): // the runtime of Go or the worker itself has written why
-		return e.exit.String() + ": " + e.report.line
+		return e.exit.String() + ": " + e.report.marked()
 	}
-	return e.exit.String() + `; last output: "` + e.report.line + `"` // the program may have written it long before, about anything
+	return e.exit.String() + `; last output: "` + e.report.marked() + `"` // the program may have written it long before, about anything
 }
 
 // remedy returns what helps if it ends so again and again; "" if that is not known.

@@ -144,6 +144,8 @@ func (k *newest) add(line []byte) {
 	}
 }
 
+const tooFast = "askback: lines are left out: they were written faster than they are read\n"
+
 // A follower reads lines that are appended to an output.
 type follower struct {
 	out    *output
@@ -173,7 +175,7 @@ func (f *follower) read(ctx context.Context, give func(line []byte)) {
 	}
 	f.from(ctx, true, give)
 	if renamed, err := os.Stat(f.out.older(1)); f.out.files > 0 && (err != nil || !os.SameFile(is, renamed)) {
-		give([]byte("askback: lines are left out: they were written faster than they are read\n"))
+		give([]byte(tooFast))
 	}
 	f.close()
 }

@@ -1,7 +1,6 @@
 package supervisor
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -113,12 +112,12 @@ func (l *logService) answer(out *output, ask *cluster.LogsRequest, to string, wi
 	p := &packer{withholds: withholds, send: func(text []byte) error { return l.nc.Publish(to, text) }}
 	wanted := lineFilter(ask.Task)
 	if withholds {
-		wanted = withoutRests(wanted)
+		wanted = withoutRuns(wanted)
 	}
 	lines, after, cut := out.tail(l.ctx, min(tail, mostTail), wanted)
 	defer after.close()
 	if cut {
-		p.add([]byte(fmt.Sprintf("askback: older lines are left out: %d of %d are here; one request reads %d MiB and returns %d MiB at most\n",
+		p.put([]byte(fmt.Sprintf("askback: older lines are left out: %d of %d are here; one request reads %d MiB and returns %d MiB at most\n",
 			len(lines), tail, mostScan>>20, mostKept>>20)))
 	}
 	for _, line := range lines {
@@ -131,14 +130,14 @@ func (l *logService) answer(out *output, ask *cluster.LogsRequest, to string, wi
 	_ = l.nc.Publish(to, nil)
 }
 
-// withoutRests leaves out the further pieces of a long line about a tuple: alone, they cannot be
-// told from other text.
-func withoutRests(wanted func([]byte) bool) func([]byte) bool {
+// withoutRuns keeps only the first of consecutive lines that are no entries of the log, such as a
+// stack. They all read alike once their text is withheld.
+func withoutRuns(wanted func([]byte) bool) func([]byte) bool {
 	within := false
 	return func(line []byte) bool {
-		rest := within
-		within = len(line) > maxLine && (rest || !bytes.Equal(withhold.Line(line), line))
-		return !rest && wanted(line)
+		follows := within
+		within = !withhold.IsEntry(line)
+		return !(follows && within) && wanted(line)
 	}
 }
 
@@ -185,13 +184,19 @@ type packer struct {
 	text []byte
 	err  error // of the first message that could not be sent; those after it are not
 
-	withholds bool // the reader may not see the contents of tuples
+	withholds bool // the reader may not read private text
 }
 
+// add adds a line of the worker's output.
 func (p *packer) add(line []byte) {
-	if p.withholds {
-		line = withhold.Line(line)
+	if p.withholds && string(line) != tooFast {
+		line = withhold.LogLine(line)
 	}
+	p.put(line)
+}
+
+// put adds a line as it is.
+func (p *packer) put(line []byte) {
 	if len(p.text)+len(line) > maxMessage {
 		p.flush()
 	}

@@ -11,6 +11,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"go.uber.org/zap"
 
+	"github.com/askback/askback/internal/base/terminal"
+	"github.com/askback/askback/internal/base/withhold"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/beat"
 	"github.com/askback/askback/internal/cluster/supervisor/core"
@@ -185,7 +187,8 @@ func (m *workerManager) onExit(e exit, now time.Time) {
 	end.oom = end.limit != "" && end.report.oom || m.limits.groups.oomKills(group) > r.oomKills
 	m.run = nil
 	m.core.Exited(now, core.End{
-		Cause: end.cause(), Remedy: end.remedy(), OOM: end.oom, Stopped: end.stopped(), Fenced: e.is(cluster.ExitFenced), Report: end.report.line,
+		Cause: end.cause(), Remedy: end.remedy(), OOM: end.oom, Stopped: end.stopped(), Fenced: e.is(cluster.ExitFenced),
+		Report:    end.report.marked(),
 		Permanent: end.permanent(), ByOthers: end.killedByOthers(),
 	})
 }
@@ -279,5 +282,5 @@ func (m slotEnv) Log(text string, err error) {
 		m.log.Warn(text, zap.Error(err))
 		return
 	}
-	m.log.Info(text)
+	m.log.Info(terminal.Line(withhold.Reveal(text)))
 }

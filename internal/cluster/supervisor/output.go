@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/base/routine"
+	"github.com/askback/askback/internal/base/withhold"
 )
 
 // An output is the text that a worker has written: a file that its relay appends to, and older ones, "output.1" being the
@@ -89,6 +90,17 @@ type report struct {
 	reason   bool   // the line is of the Go runtime, and gives the reason
 	oom      bool   // the Go runtime got no memory
 	noThread bool   // the Go runtime got no thread: for want of memory, or of processes
+}
+
+// marked returns the line as private text, but for the words by which the Go runtime tells the kind of end.
+func (r report) marked() string {
+	line := withhold.Passwords(r.line)
+	for _, kind := range []string{"panic: ", "fatal error: "} {
+		if rest, is := strings.CutPrefix(line, kind); is {
+			return kind + withhold.Private(rest)
+		}
+	}
+	return withhold.Private(line)
 }
 
 // A process that runs out of memory lists its goroutines after it has printed so.

@@ -5,10 +5,9 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"time"
-	"unicode"
 
+	"github.com/askback/askback/internal/base/terminal"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/msgid"
@@ -234,6 +233,6 @@ func ofOperator(o *cluster.Operator) *Operator {
 // WriteWarnings writes a line for each warning of a topology's plan, without characters that a terminal would obey.
 func WriteWarnings(w io.Writer, r *cluster.Record) {
 	for _, text := range r.Spec.Warnings {
-		fmt.Fprintln(w, "warning:", strings.Join(strings.FieldsFunc(text, func(c rune) bool { return !unicode.IsPrint(c) }), " "))
+		fmt.Fprintln(w, "warning:", terminal.Line(text))
 	}
 }

@@ -20,12 +20,12 @@ func (w *worker) publish(e cluster.Event) {
 	w.events.Publish(e)
 }
 
-// Recovered returns the event of a recovery.
-func Recovered(r executor.Recovery) cluster.Event {
+// Recovered returns the event of a recovery. Line describes its cause.
+func Recovered(r executor.Recovery, line func(error) string) cluster.Event {
 	ms := func(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 	cause := "unknown"
 	if r.Cause != nil {
-		cause = status.OneLine(r.Cause)
+		cause = line(r.Cause)
 	}
 	var reprocessed *uint64
 	if !r.Uncounted {
@@ -74,5 +74,5 @@ func (w *worker) denied(err error) {
 		return
 	}
 	w.log.Error("denied by the server's permissions", zap.Error(err))
-	w.publish(cluster.Event{Kind: cluster.Denied, Text: status.OneLine(err)})
+	w.publish(cluster.Event{Kind: cluster.Denied, Text: status.MarkedLine(err)})
 }

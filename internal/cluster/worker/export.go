@@ -113,7 +113,7 @@ func (x *export) status() *cluster.ExportStatus {
 	defer x.mu.Unlock()
 	s := &cluster.ExportStatus{ID: x.id, Blocks: x.blocks.Load(), Bytes: x.bytes.Load()}
 	if x.err != nil {
-		s.Error = status.OneLine(x.err)
+		s.Error = status.MarkedLine(x.err)
 		s.Broken = errors.Is(x.err, executor.ErrNotRunning) || errors.Is(x.err, task.ErrMoving) || errors.Is(x.err, natsstore.ErrGone)
 		return s
 	}

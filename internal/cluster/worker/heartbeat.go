@@ -53,7 +53,7 @@ func (w *worker) sendHeartbeats(ctx context.Context) {
 func (w *worker) heartbeat() *cluster.Heartbeat {
 	b := &cluster.Heartbeat{
 		Slot: w.launch.Slot, PID: os.Getpid(), Started: w.started, Runtime: cluster.Runtime,
-		Build: build.Current(), JWT: w.user.Expires(), Memory: resident(),
+		Build: build.Current(), JWT: w.user.Expires(), Memory: resident(), Marked: true,
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -66,7 +66,7 @@ func (w *worker) heartbeat() *cluster.Heartbeat {
 			b.Tasks = append(b.Tasks, its)
 		}
 		if s := w.standbys[t.Alias]; s != nil && !s.leaving {
-			b.Standbys = append(b.Standbys, s.Status())
+			b.Standbys = append(b.Standbys, s.Marked())
 		}
 	}
 	if w.importer != nil && w.onProbation() { // after the tasks: it has the findings of those that have begun
@@ -86,8 +86,9 @@ func (w *worker) heartbeat() *cluster.Heartbeat {
 func (m *member) status(still uint64) status.Task {
 	i := m.Info()
 	i.QuiescePositions = i.Stands(still)
-	i.Shorten()
-	return i.Task
+	t := i.Marked()
+	t.Shorten()
+	return t
 }
 
 // reportProblems publishes the problems of tasks that have begun since those that are known, and those that are over, without

@@ -12,6 +12,7 @@ import (
 
 	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/base/routine"
+	"github.com/askback/askback/internal/base/withhold"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/savepoint/natsstore"
@@ -106,8 +107,9 @@ func (w *worker) openStart(ctx context.Context) (err error) {
 // found reports what a source loses in a restore, or a sink writes again.
 func (w *worker) found(text string) {
 	w.log.Warn(text)
+	text = withhold.Private(status.Shorten(withhold.Passwords(text), 1000))
 	w.importer.note(func(s *cluster.ImportStatus) {
-		if text = status.Shorten(text, 1000); len(s.Findings) <= cluster.MostFindings && !slices.Contains(s.Findings, text) {
+		if len(s.Findings) <= cluster.MostFindings && !slices.Contains(s.Findings, text) {
 			s.Findings = append(s.Findings, text)
 		}
 	})
@@ -130,7 +132,7 @@ func (w *worker) compare(was *savepoint.Manifest, err error) (changes string, ok
 		}
 	}
 	i.note(func(s *cluster.ImportStatus) {
-		s.Refused = status.OneLine(errors.New(strings.ReplaceAll(err.Error(), "\n", "; ")))
+		s.Refused = status.Marked(err, status.OneLine(errors.New(strings.ReplaceAll(err.Error(), "\n", "; "))))
 	})
 	i.changed()
 	return "", false

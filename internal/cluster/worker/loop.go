@@ -28,7 +28,7 @@ func (w *worker) loop(ctx context.Context) error {
 			return nil
 		case o.Fenced:
 			err := w.members[o.Task].err
-			w.publish(cluster.Event{Kind: cluster.WorkerFenced, Task: o.Task.String(), Text: status.OneLine(err)})
+			w.publish(cluster.Event{Kind: cluster.WorkerFenced, Task: o.Task.String(), Text: status.MarkedLine(err)})
 			return fmt.Errorf("start the worker: %w", err)
 		case o.Wake.IsZero():
 			timer.Stop()
@@ -83,7 +83,7 @@ func (w *worker) accept(o *cluster.Assignment) {
 	accepted, err := w.core.Assign(o)
 	if err != nil {
 		w.log.Error("order refused", zap.Uint64("revision", o.Revision), zap.Error(err))
-		w.publish(cluster.Event{Kind: cluster.Refused, Text: status.OneLine(err)})
+		w.publish(cluster.Event{Kind: cluster.Refused, Text: status.MarkedLine(err)})
 	}
 	if accepted && o.JWT != "" && o.JWT != w.user.JWT() {
 		w.user.SetJWT(o.JWT)
@@ -192,7 +192,11 @@ func (w env) Left(alias msgid.Alias) {
 // Failed implements core.Env.
 func (w env) Failed(alias msgid.Alias) {
 	if m := w.members[alias]; w.starting.Err() == nil {
-		w.publish(cluster.Event{Kind: cluster.TaskFailed, Task: alias.String(), Text: "FAILED: " + status.OneLine(m.err), Failure: status.FailureOf(alias, m.err)})
+		w.publish(cluster.Event{
+			Kind: cluster.TaskFailed, Task: alias.String(),
+			Text:    "FAILED: " + status.MarkedLine(status.OfTask(alias, m.err)),
+			Failure: status.MarkedFailure(alias, m.err),
+		})
 	}
 }
 

@@ -122,7 +122,7 @@ func (w *worker) options(alias msgid.Alias) executor.Options {
 		OnReport:     env{w}.Heartbeat,
 		OnChange:     w.watchProbation,
 		OnFailure: func(err error) {
-			w.publish(cluster.Event{Kind: cluster.TaskFailed, Task: alias.String(), Text: "failed, and is restarted: " + status.OneLine(err)})
+			w.publish(cluster.Event{Kind: cluster.TaskFailed, Task: alias.String(), Text: "failed, and is restarted: " + status.MarkedLine(err)})
 		},
 	}
 	if start := w.core.Assignment().Start; start != nil && w.importer != nil {
@@ -177,15 +177,28 @@ func (w *worker) loss(alias msgid.Alias) *executor.Loss {
 	l := w.core.Assignment().Lost
 	switch {
 	case w.revision.Load() == 0 && l == nil: // such as after everything was stopped
-		return &executor.Loss{Cause: errors.New("started again")}
+		return &executor.Loss{Cause: lossCause("started again")}
 	case l == nil || w.revision.Load() > 0 && l.DetectedAt.Before(w.started) && !slices.Contains(w.launch.Assignment.Standbys, alias):
-		return &executor.Loss{Cause: errors.New("moved here")}
+		return &executor.Loss{Cause: lossCause("moved here")}
 	}
-	return &executor.Loss{Cause: errors.New(l.Cause), Last: l.LastSeen, Noted: l.DetectedAt}
+	return &executor.Loss{Cause: lossCause(l.Cause), Last: l.LastSeen, Noted: l.DetectedAt}
+}
+
+// A lossCause is why a task was lost with its process. Its author has marked what is private in it.
+type lossCause string
+
+func (c lossCause) Error() string { return string(c) }
+
+// markedCause describes the cause of a recovery.
+func markedCause(err error) string {
+	if cause, is := err.(lossCause); is {
+		return string(cause)
+	}
+	return status.MarkedLine(err)
 }
 
 func (w *worker) onRecovery(r executor.Recovery) {
-	e := Recovered(r)
+	e := Recovered(r, markedCause)
 	w.log.Info("task recovered", zap.Stringer("task", r.Alias), zap.Any("recovery", e.Recovery))
 	w.publish(e)
 }

@@ -8,6 +8,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/askback/askback/internal/base/withhold"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/msgid"
 )
@@ -25,7 +26,7 @@ type warnings struct {
 
 // warn implements task.Config.OnWarning. The log has each warning.
 func (w *worker) warn(alias msgid.Alias, step, text string) {
-	text = step + ": " + text
+	text = step + ": " + withhold.Private(withhold.Passwords(text))
 	w.log.Warn(text, zap.Stringer("task", alias))
 	told := &w.warnings
 	told.Lock()

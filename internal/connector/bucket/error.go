@@ -10,6 +10,8 @@ import (
 
 	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
+
+	"github.com/askback/askback/internal/base/failure"
 )
 
 // An Error is a request that has failed. It names the object, and a remedy if one is known.
@@ -58,15 +60,19 @@ func describe(what string, err error) *Error {
 	}
 	e.Status, e.Code = answer.HTTPStatusCode(), api.ErrorCode()
 	e.text = fmt.Sprintf("%s: status %d, %.100s: %.300q", what, e.Status, e.Code, api.ErrorMessage())
+	remedy := ""
 	switch region := answer.Response.Header.Get("X-Amz-Bucket-Region"); {
 	case e.Code == "NoSuchBucket":
-		e.text += ": create the bucket, or check its name and the endpoint"
+		remedy = ": create the bucket, or check its name and the endpoint"
 	case e.Code == "InvalidObjectState":
-		e.text += ": restore the object from the archive"
+		remedy = ": restore the object from the archive"
 	case e.Refused():
-		e.text += ": check the credentials, their rights, and the clock"
+		remedy = ": check the credentials, their rights, and the clock"
 	case region != "" && (e.Status/100 == 3 || e.Code == "AuthorizationHeaderMalformed"):
-		e.text += fmt.Sprintf(": set the region to %.40q", region)
+		remedy = fmt.Sprintf(": set the region to %.40q", region)
 	}
+	e.text += remedy
+	ours, _, _ := strings.Cut(remedy, `"`) // the store has named the region
+	e.cause = failure.Declare(err, fmt.Sprint("status ", e.Status), ours)
 	return e
 }

@@ -2,13 +2,13 @@ package sink
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/failure"
 )
 
 // A Recaller is an Output that can be saved while it is down. Only such a one calls Try.
@@ -56,7 +56,7 @@ func (r *Runtime) Try(ctx context.Context, call func(context.Context) error) err
 func (r *Runtime) stayAway(why error) {
 	o := r.move.Outage
 	if r.away = why; !bolt.IsOutage(why) || bolt.IsPermanent(why) { // the next incarnation tries again
-		r.away = bolt.Outage(errors.New(why.Error()))
+		r.away = bolt.Outage(failure.Flat(why))
 	}
 	o.Away, o.Steps = r.away, append(o.Steps, r.task.Alias.Operator)
 }

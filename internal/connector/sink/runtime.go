@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/terminal"
 	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/stored"
@@ -132,7 +133,7 @@ func (r *Runtime) OnProbation() bool { return r.move.Probation() }
 // Notice warns the user. Any goroutine may call it.
 func (r *Runtime) Notice(text string) {
 	if r.move.Notice == nil {
-		slog.Warn(text)
+		slog.Warn(terminal.Line(text))
 		return
 	}
 	r.move.Notice(text)

@@ -7,12 +7,12 @@ import (
 )
 
 // StaleResult returns the text of the problem BadRows. It names one of the rows.
-func StaleResult(bad int, first error) string {
+func StaleResult(bad int, first string) string {
 	const keeps = "keeps its result at the last good round until "
 	if bad == 1 {
-		return fmt.Sprintf(keeps+"a bad row is corrected: %v", first)
+		return fmt.Sprintf(keeps+"a bad row is corrected: %s", first)
 	}
-	return fmt.Sprintf(keeps+"%d errors in rows are corrected; one is: %v", bad, first)
+	return fmt.Sprintf(keeps+"%d errors in rows are corrected; one is: %s", bad, first)
 }
 
 // namedRow returns the end of a text of StaleResult, which has the row and not the count.

@@ -47,6 +47,8 @@ type Problem struct {
 	Kind   Kind        `json:"kind"`
 	Since  time.Time   `json:"since"`
 	Text   string      `json:"text"` // one line: operator, task, what it waits for, and the remedy where there is one
+	// Marked is Text with the marks of package withhold, in the task's own process. A worker sends it as Text.
+	Marked string `json:"-"`
 	// WaitsFor is the task at the other end of the channel that this one waits for; nil for a problem of its own.
 	WaitsFor *msgid.Alias `json:"waits_for,omitempty"`
 }

@@ -8,6 +8,8 @@ import (
 	"maps"
 	"sync"
 	"time"
+
+	"github.com/askback/askback/internal/base/withhold"
 )
 
 // A Reason is why a request was refused. It is the value of a label.
@@ -74,7 +76,9 @@ func (t *Tally) Refuse(now time.Time, r Refusal) uint64 {
 		if now.Sub(w.last) > forgetAfter {
 			w.since = now
 		}
-		w.last, w.text = now, fmt.Sprintf("has refused %d requests in a row, which are lost unless their sender retries: %s", *n, r.Text)
+		w.last = now
+		w.text = fmt.Sprintf("has refused %d requests in a row, which are lost unless their sender retries: %s",
+			*n, withhold.Private(r.Text))
 	}
 	return t.counts[string(r.Reason)]
 }
@@ -86,7 +90,7 @@ func (t *Tally) Accept() {
 	t.row = row{}
 }
 
-// Problem returns the text of the problem; "" if there is none.
+// Problem returns the text of the problem, with the marks of package withhold; "" if there is none.
 func (t *Tally) Problem(now time.Time) (text string, since time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

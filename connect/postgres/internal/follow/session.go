@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/failure"
 )
 
 // settings give a value the same text in the copy and in the log, whatever the role's defaults are.
@@ -102,7 +103,9 @@ func (s session) close() {
 }
 
 // refuse returns an error that only the user can mend.
-func refuse(format string, args ...any) error { return bolt.Permanent(fmt.Errorf(format, args...)) }
+func refuse(format string, args ...any) error {
+	return bolt.Permanent(failure.Unknown.Errorf(format, args...))
+}
 
 // blame takes all other errors for an outage.
 func blame(err error) error {

@@ -6,6 +6,9 @@ import (
 	"reflect"
 	"sync"
 	"time"
+
+	"github.com/askback/askback/internal/base/terminal"
+	"github.com/askback/askback/internal/base/withhold"
 )
 
 type toldKey struct{}
@@ -68,4 +71,6 @@ func Logging() context.Context { return WithTask(context.Background(), logging{a
 
 type logging struct{ alone }
 
-func (logging) Warn(what string, cause error) { slog.Warn(what + ": " + cause.Error()) }
+func (logging) Warn(what string, cause error) {
+	slog.Warn(terminal.Line(what + ": " + withhold.Passwords(cause.Error())))
+}
