@@ -97,6 +97,9 @@ func entriesOf(ctx context.Context, from inspect.Source, step string, keys []str
 //
 //	{"ready": false, "topology": "wordcount", "problems": [{"task": "count.1", "kind": "call", "since_at": …, "text": …}]}
 //
+// A text leaves out what comes from the program, a library or an outside server, since it may quote a record.
+// Progress and Report have the whole.
+//
 // Give it to a run by WithHealth, and to a server of your own as the handler of /readyz. Its methods Metrics and Page return the
 // handlers of /metrics and of the page in the browser. The zero value is ready for use. Its methods may be called from any goroutine.
 type Health struct{ run local.Handle }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/withhold"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/stream"
@@ -108,7 +109,8 @@ func TestProbes(t *testing.T) {
 	}
 
 	down.Store(true)
-	await(page, "/readyz", 503, private)
+	await(page, "/readyz", 503, "task call.0 waits for the outside: "+withhold.Note)
+	await(page, "/topology/unique", 200, private) // the page shows state too
 	await(probes, "/readyz", 503, `{"ready":false}`)
 	await(probes, "/metrics", 200, `kind="outage"`)
 	for path, want := range map[string]int{"/livez": 200, "/metrics?channels": 200, "/": 404, "/debug/pprof/heap": 404} {

@@ -75,6 +75,6 @@ func TestDefaultLoggerIsInert(t *testing.T) {
 	var output bytes.Buffer
 	defer log.SetOutput(log.Writer())
 	log.SetOutput(&output)
-	reading.TaskOf(t.Context()).Warn("a file is gone", errors.New(forged))
+	reading.TaskOf(reading.Logging()).Warn("a file is gone", errors.New(forged))
 	checkInert(t, output.String())
 }

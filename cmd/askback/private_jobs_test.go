@@ -92,7 +92,7 @@ var failingJobs = map[string]failing{
 		ignore(stream.From(t, "in", files.Read(format.CSV[minor](), filepath.Join(s.Dir, "bad.csv"))))
 	}},
 	"files": {inRecord, "cannot be read as text", func(t *stream.Topology, s surroundings) {
-		ignore(stream.From(t, "in", files.Read(format.Text(), filepath.Join(s.Dir, inRecord+".gz"))))
+		ignore(stream.From(t, "in", files.Read(format.Text(), filepath.Join(s.Dir, "*.gz"))))
 	}},
 	"insert": {inRecord, "task out.0", func(t *stream.Topology, s surroundings) {
 		stream.To(s.minors(t), "out", postgres.Sink[minor](adults(s.Postgres)))

@@ -33,17 +33,20 @@ import (
 
 // A run is a topology that runs beside its test.
 type run struct {
-	t      *testing.T
-	health askback.Health
-	drains chan struct{}
-	cancel context.CancelFunc
-	ended  chan struct{}
-	err    error
+	t        *testing.T
+	health   askback.Health
+	problems atomic.Value // their whole texts, of which health answers only the public part
+	drains   chan struct{}
+	cancel   context.CancelFunc
+	ended    chan struct{}
+	err      error
 }
 
 func start(t *testing.T, top *stream.Topology, options ...askback.Option) *run {
 	ctx, cancel := context.WithCancel(t.Context())
 	r := &run{t: t, drains: make(chan struct{}), cancel: cancel, ended: make(chan struct{})}
+	note := askback.OnProgress(func(p askback.Progress) { r.problems.Store(fmt.Sprint(p.Problems())) })
+	options = append([]askback.Option{note}, options...)
 	go func() {
 		defer close(r.ended)
 		_, r.err = askback.Run(ctx, top, append(options, askback.WithHealth(&r.health), askback.WithDrain(r.drains, 0))...)
@@ -70,7 +73,7 @@ func (r *run) said() string {
 	default:
 		answer := httptest.NewRecorder()
 		r.health.ServeHTTP(answer, nil)
-		return answer.Body.String()
+		return fmt.Sprint(answer.Body, r.problems.Load())
 	}
 }
 

@@ -8,7 +8,8 @@ import (
 
 // Libraries quote connection strings in their errors, and hide a password only in its usual spelling.
 var (
-	asSetting  = regexp.MustCompile(`(?i)(password\s*=\s*)(?:'(?:[^'\\]|\\.)*'?|(?:\\.|\S)+)`)
+	asSetting = regexp.MustCompile(`(?i)((?:--secret-(?:file|env)[ =]\S*)?password\s*=\s*)` +
+		`(?:'(?:[^'\\]|\\.)*'?|(?:\\.|\S)+)`)
 	inURL      = regexp.MustCompile(`(://[^\s/:]*:)[^\s/]+@`)
 	jsonString = regexp.MustCompile(`"` + rest + `"`)
 )
@@ -19,7 +20,12 @@ func Passwords(text string) string {
 	if !mayHavePassword(text) {
 		return text
 	}
-	text = asSetting.ReplaceAllString(text, "${1}xxxxx")
+	text = asSetting.ReplaceAllStringFunc(text, func(setting string) string {
+		if strings.HasPrefix(setting, "--") { // our flags take the name of a secret, and its place
+			return setting
+		}
+		return asSetting.ReplaceAllString(setting, "${1}xxxxx")
+	})
 	return inURL.ReplaceAllString(text, "${1}xxxxx@")
 }
 

@@ -86,6 +86,7 @@ func TestPasswords(t *testing.T) {
 		`PASSWORD='a \' b' sslpassword=a\ b c=d`: "PASSWORD=xxxxx sslpassword=xxxxx c=d",
 		"password='not closed":                   "password=xxxxx",
 		`parse "nats://u:p@ss@h:x": bad port`:    `parse "nats://u:xxxxx@h:x": bad port`,
+		"give --secret-file db-password=PATH":    "give --secret-file db-password=PATH",
 		"password authentication failed":         "password authentication failed",
 		"http://h:80/?to=a@b":                    "http://h:80/?to=a@b",
 	} {

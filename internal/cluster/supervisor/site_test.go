@@ -19,6 +19,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest"
 
+	"github.com/askback/askback/internal/base/withhold"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/artefact"
 	"github.com/askback/askback/internal/cluster/natscluster"
@@ -166,7 +167,7 @@ func (s *site) listen() {
 				return
 			}
 			var b cluster.HostHeartbeat
-			if err := json.Unmarshal(m.Data, &b); err != nil {
+			if err := json.Unmarshal([]byte(withhold.Reveal(string(m.Data))), &b); err != nil {
 				s.Error(err)
 			}
 			s.mu.Lock()
@@ -175,7 +176,7 @@ func (s *site) listen() {
 		},
 		s.p.Event("*"): func(m *nats.Msg) {
 			var e cluster.Event
-			if err := json.Unmarshal(m.Data, &e); err != nil {
+			if err := json.Unmarshal([]byte(withhold.Reveal(string(m.Data))), &e); err != nil {
 				s.Error(err)
 			}
 			s.mu.Lock()

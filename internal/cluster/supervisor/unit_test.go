@@ -14,6 +14,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/askback/askback/internal/base/withhold"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/supervisor/core"
 	"github.com/askback/askback/internal/testkit/must"
@@ -228,7 +229,7 @@ func TestCauses(t *testing.T) {
 		"ended, it is not known how":                    {},
 		"it was silent for 3s, killed":                  {hung: "it was silent for 3s, killed", exit: exit{known: true, signal: syscall.SIGKILL}},
 	} {
-		if got := e.cause(); got != want {
+		if got := withhold.Reveal(e.cause()); got != want {
 			t.Errorf("%+v: %q, want %q", e, got, want)
 		}
 	}

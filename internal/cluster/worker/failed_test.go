@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/withhold"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/worker"
@@ -39,7 +40,8 @@ func TestTaskFailed(t *testing.T) {
 	}()
 	s.until("it has FAILED", func() bool {
 		tasks := s.heartbeat(0).Tasks
-		return len(tasks) == 3 && tasks[1].State == "FAILED" && strings.Contains(tasks[1].Error, "panicked: no")
+		marked := "panicked: " + withhold.Private("no")
+		return len(tasks) == 3 && tasks[1].State == "FAILED" && strings.Contains(tasks[1].Error, marked)
 	})
 	s.until("the other one has all", func() bool { return good.Len() == n })
 	s.until("it is published", func() bool {
@@ -88,7 +90,8 @@ func TestTupleError(t *testing.T) {
 		return len(tasks) == 3 && tasks[1].Dropped == 10 && tasks[2].State == status.Failed
 	})
 	failed := s.heartbeat(0).Tasks[2]
-	want := status.Failure{Task: alias("strict", 0), MessageID: "numbers.0>strict.0#42", Cause: "a prime too many"}
+	cause := withhold.Private("a prime too many")
+	want := status.Failure{Task: alias("strict", 0), MessageID: "numbers.0>strict.0#42", Cause: cause}
 	if f := failed.Failure; f == nil || f.Task != want.Task || f.MessageID != want.MessageID || f.Cause != want.Cause || !strings.Contains(f.Tuple, "41") {
 		t.Errorf("the failure is %+v, want %+v with the tuple", f, want)
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/withhold"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/worker"
 	"github.com/askback/askback/internal/connector/gather"
@@ -44,7 +45,8 @@ func TestWarningsAreEvents(t *testing.T) {
 		t.Fatalf("%d warnings are events, want 20", len(events))
 	}
 	for i, e := range events {
-		if text, more, _ := strings.Cut(e.Text, "; "); e.Task != "warns.0" || text != fmt.Sprint("step: warning ", i) || strings.Contains(more, "askback logs") != (i == 19) {
+		want := "step: " + withhold.Private(fmt.Sprint("warning ", i))
+		if text, more, _ := strings.Cut(e.Text, "; "); e.Task != "warns.0" || text != want || strings.Contains(more, "askback logs") != (i == 19) {
 			t.Errorf("event %d: %+v", i, e)
 		}
 	}

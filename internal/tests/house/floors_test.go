@@ -25,7 +25,8 @@ const root = "../../.."
 // internal/transport/natschan, is on its floor, unless it has one of its own. The root package is called ".".
 var house = []string{
 	// Helpers and values, which import little or nothing of ours.
-	"internal/testkit/nightly", "internal/testkit/suite", "internal/base", "internal/base/profile", "internal/stored", "internal/stored/rules",
+	"internal/testkit/nightly", "internal/testkit/suite", "internal/base/terminal", "internal/base/withhold",
+	"internal/base", "internal/base/profile", "internal/stored", "internal/stored/rules",
 	"internal/keyed/changelog", "internal/stored/meaning",
 	"msgid", "strategy", "decimal", "internal/codec/wire", "internal/codec/shape", "internal/codec/short", "internal/codec/lane", "internal/task/unsaved",
 	"internal/task/linger", "internal/library",
@@ -127,7 +128,7 @@ var natsUsers = []string{
 // pure are packages that decide or describe, with all of ours that each may import. They import no NATS. Their tests are
 // free.
 var pure = map[string][]string{
-	"internal/cluster":                 {"msgid", "internal/status", "internal/base/build", "internal/status/health", "internal/eventtime", "internal/savepoint", "internal/lifecycle"},
+	"internal/cluster":                 {"msgid", "internal/status", "internal/base/build", "internal/status/health", "internal/eventtime", "internal/savepoint", "internal/lifecycle", "internal/base/withhold"},
 	"internal/cluster/schedule":        {"msgid"},
 	"internal/cluster/lease":           {"internal/cluster"},
 	"internal/cluster/follow":          {"internal/cluster/lease"},
@@ -139,7 +140,7 @@ var pure = map[string][]string{
 		"internal/cluster/supervisor/core", "internal/cluster/worker/core", "internal/savepoint", "internal/lifecycle",
 	},
 	"internal/cluster/worker/core": {"msgid", "internal/cluster"},
-	"internal/cluster/view":        {"msgid", "internal/status", "internal/base/build", "internal/cluster", "internal/status/health", "internal/status/activity", "internal/eventtime", "internal/savepoint"},
+	"internal/cluster/view":        {"msgid", "internal/status", "internal/base/build", "internal/cluster", "internal/status/health", "internal/status/activity", "internal/eventtime", "internal/savepoint", "internal/base/terminal"},
 }
 
 // testKits are for tests, which may import them from any floor. Other code may not, but for the places in
