@@ -230,10 +230,17 @@ func (s *story) warn(format string, args ...any) {
 }
 
 func (s *story) print(to io.Writer, what, format string, args ...any) {
+	s.write(to, what, printable(fmt.Sprintf(format, args...)))
+}
+
+// table prints a text of several lines, whose author has escaped the line breaks in its cells.
+func (s *story) table(what, text string) { s.write(s.out, what, strings.Map(terminal.Rune, text)) }
+
+func (s *story) write(to io.Writer, what, text string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.erase()
-	fmt.Fprintf(to, "%-9s %s\n", what, printable(fmt.Sprintf(format, args...)))
+	fmt.Fprintf(to, "%-9s %s\n", what, text)
 }
 
 func (s *story) wipe() {
@@ -356,7 +363,7 @@ func (s *story) event(e askback.Event) {
 		s.line("log", "%v", e)
 	case askback.StateMoves:
 		s.moves = true
-		s.line("state", "%v", e.Err)
+		s.table("state", e.Err.Error())
 	case askback.Saved:
 		s.line("saved", "%v", e.Err)
 	case askback.NotSaved:

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/askback/askback"
 	"github.com/askback/askback/connect/files"
 	"github.com/askback/askback/format"
 	"github.com/askback/askback/internal/connector/source/reading"
@@ -69,6 +70,15 @@ func TestStoryIsInert(t *testing.T) {
 	s.warn("%s", forged)
 	s.line("waiting", "%v", errors.New(forged))
 	checkInert(t, output.String())
+}
+
+func TestStateKeepsItsLines(t *testing.T) {
+	var output bytes.Buffer
+	s := &story{out: &output}
+	s.event(askback.Event{Kind: askback.StateMoves, Err: errors.New("from a\x1b\n  kept  count")})
+	if got := output.String(); got != "state     from a�\n  kept  count\n" {
+		t.Errorf("%q", got)
+	}
 }
 
 func TestDefaultLoggerIsInert(t *testing.T) {

@@ -49,8 +49,9 @@ func TestPrivateText(t *testing.T) {
 			c.searchJob(t, name)
 		})
 	}
-	for _, command := range []string{"list", "list --json", "explain", "explain --json", "top --once", "top --once --json"} {
+	for _, command := range []string{"list", "explain", "top --once"} {
 		checkOpen(t, command, c.view.do(strings.Fields(command)...))
+		checkOpen(t, command, c.view.do(strings.Fields(command+" --json")...))
 	}
 	checkOpen(t, "the web UI", fetch(t, c.page))
 	for _, daemon := range []string{c.nimbus, c.supervisor} {

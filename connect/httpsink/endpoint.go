@@ -135,7 +135,8 @@ func (e *endpoint) request(ctx context.Context, body []byte, key [16]byte) (a an
 			target = fmt.Sprintf(" to %.*q", maxQuoted, to.Scheme+"://"+to.Host+e.hide(to.Path, secrets))
 		}
 		a.err = fmt.Errorf("%s: %d %s%s%s", who, response.StatusCode, http.StatusText(response.StatusCode), target, a.advice())
-		a.err = failure.Declare(a.err, fmt.Sprint(response.StatusCode, " ", http.StatusText(response.StatusCode)))
+		status := fmt.Sprint(response.StatusCode, " ", http.StatusText(response.StatusCode))
+		a.err = failure.Declare(a.err, status, a.advice())
 	}
 	a.err = failure.Declare(a.err, who)
 	return a

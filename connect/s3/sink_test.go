@@ -45,7 +45,13 @@ type run struct {
 func start(t *testing.T, top *stream.Topology, options ...askback.Option) *run {
 	ctx, cancel := context.WithCancel(t.Context())
 	r := &run{t: t, drains: make(chan struct{}), cancel: cancel, ended: make(chan struct{})}
-	note := askback.OnProgress(func(p askback.Progress) { r.problems.Store(fmt.Sprint(p.Problems())) })
+	note := askback.OnProgress(func(p askback.Progress) {
+		texts := ""
+		for _, problem := range p.Problems() {
+			texts += problem.Text + "\n"
+		}
+		r.problems.Store(texts)
+	})
 	options = append([]askback.Option{note}, options...)
 	go func() {
 		defer close(r.ended)
@@ -73,7 +79,8 @@ func (r *run) said() string {
 	default:
 		answer := httptest.NewRecorder()
 		r.health.ServeHTTP(answer, nil)
-		return fmt.Sprint(answer.Body, r.problems.Load())
+		problems, _ := r.problems.Load().(string)
+		return answer.Body.String() + problems
 	}
 }
 

@@ -180,7 +180,8 @@ func (e *Executor) Problem() *health.Problem {
 			p.WaitsFor = &peer
 		}
 	case bad > 0:
-		p.Kind, p.Since, p.Text = health.BadRows, badSince, health.StaleResult(bad, status.Marked(firstBad, firstBad.Error()))
+		row := status.Marked(firstBad, firstBad.Error())
+		p.Kind, p.Since, p.Text = health.BadRows, badSince, health.StaleResult(bad, row)
 	case refuses != "":
 		p.Kind, p.Since, p.Text = health.Refused, refusesSince, refuses
 	case e.warning.kind != "":

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/terminal"
 	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/savepoint"
@@ -128,7 +129,8 @@ func (r *run) beginMove(ctx context.Context, life natslog.Life, store string, bl
 	}
 	r.log, r.start = next, &savepoint.Start{Blocks: blocks, Choices: choices, Incarnation: was.Incarnation}
 	r.changes, r.life = changes, lifecycle.StartFromSavepoint(life.Start.Flush)
-	r.tell(slog.LevelInfo, Event{Kind: StateMoves, Source: "state", Err: errors.New("from " + from + "\n" + strings.TrimSuffix(changes.String(), "\n"))})
+	text := "from " + terminal.Line(from) + "\n" + strings.TrimSuffix(changes.String(), "\n")
+	r.tell(slog.LevelInfo, Event{Kind: StateMoves, Source: "state", Err: errors.New(text)})
 	return nil
 }
 

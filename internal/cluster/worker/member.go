@@ -122,7 +122,8 @@ func (w *worker) options(alias msgid.Alias) executor.Options {
 		OnReport:     env{w}.Heartbeat,
 		OnChange:     w.watchProbation,
 		OnFailure: func(err error) {
-			w.publish(cluster.Event{Kind: cluster.TaskFailed, Task: alias.String(), Text: "failed, and is restarted: " + status.MarkedLine(err)})
+			text := "failed, and is restarted: " + status.MarkedLine(status.OfTask(alias, err))
+			w.publish(cluster.Event{Kind: cluster.TaskFailed, Task: alias.String(), Text: text})
 		},
 	}
 	if start := w.core.Assignment().Start; start != nil && w.importer != nil {
