@@ -180,7 +180,7 @@ func (e *Executor) Problem() *health.Problem {
 			p.WaitsFor = &peer
 		}
 	case bad > 0:
-		row := status.Marked(firstBad, firstBad.Error())
+		row := status.Marked(firstBad, fmt.Sprint(firstBad))
 		p.Kind, p.Since, p.Text = health.BadRows, badSince, health.StaleResult(bad, row)
 	case refuses != "":
 		p.Kind, p.Since, p.Text = health.Refused, refusesSince, refuses
