@@ -21,7 +21,7 @@ var ErrNoSecret = errors.New("askback: no such secret")
 // names, or in a local run of SecretFile. A line break at its end is left out. In a cluster it is sealed on its way, and no
 // record, argument, environment or log holds it; do not put it there.
 //
-// A local run reads the file at each call. In a cluster, "askback secret" restarts the workers with a new value.
+// A local run reads the file at each call. In a cluster, "askback secret" starts new workers with a new value.
 //
 // It may be called from any goroutine, before and after the topology is built. The caller may change the bytes.
 func Secret(name string) ([]byte, error) {

@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"github.com/spf13/cobra"
+
+	"github.com/askback/askback/internal/cluster"
 )
 
 func adoptCommand() *cobra.Command {
@@ -22,6 +24,9 @@ You vouch for code that somebody else has built. If you do not trust it, upgrade
 			s.say("you have signed program %.12s of %s", r.Artefact.SHA256, args[0])
 			if r.Previous != nil {
 				s.say("and program %.12s, to which a rollback returns", r.Previous.Artefact.SHA256)
+			}
+			if r.Status == cluster.Failed {
+				s.say("it has failed: \"askback activate %s\" tries again", args[0])
 			}
 		})
 	}

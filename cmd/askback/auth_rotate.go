@@ -57,11 +57,15 @@ supervisors and workers read their files again by themselves; a NATS server does
 }
 
 func (k *keysCluster) rotate(ctx context.Context, s *session, dir string, key auth.Key, step auth.Step) error {
-	err := auth.CheckStep(dir, key, step)
+	over, err := auth.CheckStep(dir, key, step)
 	if errors.Is(err, auth.ErrOptions) || errors.Is(err, auth.ErrStep) {
 		return usage(err)
 	} else if err != nil {
 		return err
+	}
+	if over {
+		s.say("the old key is retired already, and no file has changed")
+		return s.failed
 	}
 	if key == auth.SecretsKey && step == auth.Retire {
 		if err := k.reseal(ctx, s, dir); err != nil {

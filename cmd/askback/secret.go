@@ -17,14 +17,19 @@ func secretCommand() *cobra.Command {
 	var files, remove []string
 	o := &oneTopology{
 		use: "secret NAME", short: "Replace, add or remove secrets of a running topology",
-		long: `Secret changes the secrets that it names, and keeps the others. The program stays. Its workers restart with the
-new values, and recover as after a crash. The command ends when all of them run: then you can disable the old password.
+		long: `Secret changes the secrets that it names, and keeps the others. The program stays. New workers take over with the
+new values, as in an upgrade: if they fail, the job goes on with the old ones. When the command has ended, you can disable
+the old password. A job that has failed tries again.
+
+If the job's state cannot move, or with --no-drain, its workers restart and recover as after a crash.
 
 Upgrades and rollbacks keep these secrets. "askback describe" shows their names.`,
 		example: `  askback secret orders --secrets-key secrets.pub --secret-file db=new-password
   askback secret orders --remove token`,
 		flags: func(cmd *cobra.Command) {
 			bindSecrets(cmd, &files, &given)
+			cmd.Flags().BoolVar(&given.NoDrain, "no-drain", false,
+				"restart the workers in place; only for a job whose output does not depend on these secrets")
 			cmd.Flags().StringArrayVar(&remove, "remove", nil, "take away the secret of this `NAME`; repeatable")
 		},
 	}
@@ -44,17 +49,8 @@ Upgrades and rollbacks keep these secrets. "askback describe" shows their names.
 	}
 	o.run = func(ctx context.Context, s *session, args []string) error {
 		given.Name = args[0]
-		r, err := s.ChangeSecrets(ctx, given, remove)
-		if err == nil {
-			s.doing("its workers restart")
-			err = s.AwaitSecrets(ctx, r)
-		}
-		return s.changed(r, err, func() {
-			s.say("%s runs with %s", args[0], secretsText(r))
-			if r.Status == cluster.Failed {
-				s.say("it had failed: \"askback activate %s\" tries again", args[0])
-			}
-		})
+		r, err := s.ChangeSecrets(ctx, given, remove, s.doing)
+		return s.changed(r, err, func() { s.say("%s runs with %s", args[0], secretsText(r)) })
 	}
 	return o.command()
 }

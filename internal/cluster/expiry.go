@@ -33,12 +33,12 @@ func (e Expiry) Soon(now time.Time) bool { return e.At.Sub(now) < ExpiryNotice }
 
 // Notice announces the end, with the remedy.
 func (e Expiry) Notice(now time.Time) string {
-	what, remedy := "the certificate of "+e.Name, `run "askback auth renew", copy the files, and send the server SIGHUP`
+	what, remedy := "the certificate of "+e.Name, `run "askback auth renew DIR", copy the files, and send the server SIGHUP`
 	switch e.Kind {
 	case OfAuthority:
-		what, remedy = fmt.Sprintf("the CA %q", e.Name), `replace it with "askback auth rotate"`
+		what, remedy = fmt.Sprintf("the CA %q", e.Name), `begin to replace it with "askback auth rotate DIR ca add"`
 	case OfCredentials:
-		what, remedy = "the credentials file of "+e.Name, `run "askback auth renew", and copy the file to its owner`
+		what, remedy = "the credentials file of "+e.Name, `run "askback auth renew DIR", and copy the file to its owner`
 	case OfHTTP:
 		what, remedy = "the --http-cert of "+e.Name, "replace the file"
 	}
@@ -46,8 +46,10 @@ func (e Expiry) Notice(now time.Time) string {
 	switch left := e.At.Sub(now); {
 	case left <= 0:
 		return fmt.Sprintf("%s has expired at %s: %s", what, at, remedy)
+	case left < 2*time.Hour:
+		return fmt.Sprintf("%s expires in %v, at %s: %s", what, left.Round(time.Second), at, remedy)
 	case left < 48*time.Hour:
-		return fmt.Sprintf("%s expires in %.1f hours, at %s: %s", what, left.Hours(), at, remedy)
+		return fmt.Sprintf("%s expires in %.0f hours, at %s: %s", what, left.Hours(), at, remedy)
 	default:
 		return fmt.Sprintf("%s expires in %d days, at %s: %s", what, left/(24*time.Hour), at, remedy)
 	}

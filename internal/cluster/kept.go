@@ -131,7 +131,10 @@ const (
 	VerbAdopt  = "adopt"  // Operate: AdoptRequest, Record
 )
 
-// A SecretRequest replaces, adds or removes secrets of a topology.
+// ForSecrets is the kind of a handover in which only the secrets change.
+const ForSecrets HandoverKind = "rotation"
+
+// A SecretRequest replaces, adds or removes secrets of a topology. If it begins a handover, ID is the nonce of that.
 type SecretRequest struct {
 	Name string `json:"name"`
 	// Of is the Kept.ID that the sender has seen. So a request that comes late brings no retired secret back.
@@ -140,7 +143,12 @@ type SecretRequest struct {
 	ID     string   `json:"id"`
 	Box    *Box     `json:"box,omitempty"`
 	Remove []string `json:"remove,omitempty"`
+	// NoDrain has the workers restart in place.
+	NoDrain bool `json:"no_drain,omitempty"`
 }
+
+// Reseals reports whether the values stay.
+func (q *SecretRequest) Reseals() bool { return q.ID == q.Of }
 
 // Check returns an error that names the rule which an invalid request breaks.
 func (q *SecretRequest) Check() error {

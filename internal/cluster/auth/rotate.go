@@ -55,50 +55,70 @@ func steps(add, use, retire action) map[Step]action {
 func nextFile(dir string, k Key) string { return filepath.Join(dir, offline, "next-"+string(k)) }
 func stepFile(dir string, k Key) string { return nextFile(dir, k) + ".step" }
 
-// CheckStep returns an error unless a step may be taken in a directory: it is the next one, or the last one again.
-func CheckStep(dir string, k Key, step Step) error {
-	r, ok := rotations[k]
-	if !ok {
-		return fmt.Errorf("%w: key %.40q: want ca, issuer or secrets", ErrOptions, k)
-	}
-	if r.steps[step] == nil {
-		return fmt.Errorf("%w: step %.40q: want add, use or retire", ErrOptions, step)
-	}
-	if _, err := os.Stat(filepath.Join(dir, operatorFile)); err != nil {
-		return fmt.Errorf("the keys that are kept offline are needed: %w", err)
-	}
+// lastStep returns the last step that was completed for a key; "" if there is none.
+func lastStep(dir string, k Key) (Step, error) {
 	text, err := os.ReadFile(stepFile(dir, k))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("credentials: %w", err)
+		return "", fmt.Errorf("credentials: %w", err)
 	}
-	last := Step(strings.TrimSpace(string(text)))
-	next := map[Step]Step{"": Add, Add: Use, Use: Retire}[last]
+	return Step(strings.TrimSpace(string(text))), nil
+}
+
+// CheckStep returns an error unless a step may be taken in a directory: it is the next one, or the last one again. Over
+// reports that it is the end of a rotation that is complete already.
+func CheckStep(dir string, k Key, step Step) (over bool, err error) {
+	r, ok := rotations[k]
+	if !ok {
+		return false, fmt.Errorf("%w: key %.40q: want ca, issuer or secrets", ErrOptions, k)
+	}
+	if r.steps[step] == nil {
+		return false, fmt.Errorf("%w: step %.40q: want add, use or retire", ErrOptions, step)
+	}
+	if _, err := os.Stat(filepath.Join(dir, operatorFile)); err != nil {
+		return false, fmt.Errorf("the keys that are kept offline are needed: %w", err)
+	}
+	last, err := lastStep(dir, k)
+	if err != nil {
+		return false, err
+	}
+	next := map[Step]Step{"": Add, Add: Use, Use: Retire, Retire: Add}[last]
 	if step != last && step != next {
-		return fmt.Errorf("%w: the next one is \"askback auth rotate %s %s %s\"", ErrStep, dir, k, next)
+		return false, fmt.Errorf("%w: the next one is \"askback auth rotate %s %s %s\"", ErrStep, dir, k, next)
 	}
-	return nil
+	return step == Retire && last == Retire, nil
 }
 
 // Rotate takes one step in the replacement of a key, in a directory that Init made. It returns the names of the files
 // that it has changed.
 func Rotate(dir string, k Key, step Step) (changed []string, err error) {
-	if err := CheckStep(dir, k, step); err != nil {
+	if over, err := CheckStep(dir, k, step); err != nil || over {
 		return nil, err
 	}
-	next, err := os.ReadFile(nextFile(dir, k))
-	if errors.Is(err, fs.ErrNotExist) && step == Add {
-		if next, err = rotations[k].create(dir); err == nil {
-			err = replace(nextFile(dir, k), next)
-		}
-	}
+	next, err := nextKey(dir, k)
 	if err != nil {
 		return nil, fmt.Errorf("the new key: %w", err)
 	}
 	if changed, err = rotations[k].steps[step](dir, next); err != nil {
 		return changed, err
 	}
-	if step != Retire {
-		return changed, replace(stepFile(dir, k), []byte(step+"\n"))
+	if err := replace(stepFile(dir, k), []byte(step+"\n")); err != nil || step != Retire {
+		return changed, err
 	}
-	return changed, errors.Join(os.Remove(nextFile(dir, k)), os.Remove(stepFile(dir, k)))
+	return changed, os.Remove(nextFile(dir, k))
+}
+
+// nextKey returns the new key of the rotation that is under way, or begins one.
+func nextKey(dir string, k Key) ([]byte, error) {
+	last, err := lastStep(dir, k)
+	if err != nil {
+		return nil, err
+	}
+	if last == Add || last == Use {
+		return os.ReadFile(nextFile(dir, k))
+	}
+	next, err := rotations[k].create(dir)
+	if err != nil {
+		return nil, err
+	}
+	return next, replace(nextFile(dir, k), next)
 }

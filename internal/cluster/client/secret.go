@@ -24,7 +24,7 @@ func (s *Submission) keepSecrets(d *cluster.Description) {
 	if len(s.kept) == 0 {
 		return
 	}
-	text := "it keeps its secrets: " + strings.Join(s.kept, ", ")
+	text := "it keeps its secrets: " + strings.Join(s.kept, ", ") + " (the plan is made with placeholders for them)"
 	if !d.Keeps {
 		text = "warning: nimbus or a supervisor is of an earlier release, so the job loses the secrets that you do not " +
 			"give again: " +
@@ -58,8 +58,11 @@ func (s *Submission) blameKept(err error) error {
 		err, strings.Join(s.kept, ", "))
 }
 
-// ChangeSecrets gives a topology the secrets of s, and takes others away. Its workers then restart: see AwaitSecrets.
-func (c *Client) ChangeSecrets(ctx context.Context, s Submission, remove []string) (*cluster.Record, error) {
+// ChangeSecrets gives a topology the secrets of s, takes others away, and waits until its workers run with them. Doing
+// is called with each stage.
+func (c *Client) ChangeSecrets(
+	ctx context.Context, s Submission, remove []string, doing func(string),
+) (*cluster.Record, error) {
 	values, err := s.readSecrets()
 	if err != nil {
 		return nil, err
@@ -74,7 +77,7 @@ func (c *Client) ChangeSecrets(ctx context.Context, s Submission, remove []strin
 			return nil, cluster.CodeConflict.Errorf("%s has no secret %q, but %q", s.Name, name, had.Names())
 		}
 	}
-	q := cluster.SecretRequest{Name: s.Name, Of: had.ID, ID: rand.Text(), Remove: remove}
+	q := cluster.SecretRequest{Name: s.Name, Of: had.ID, ID: rand.Text(), Remove: remove, NoDrain: s.NoDrain}
 	if len(values) > 0 {
 		public, err := secret.ReadPublic(s.SecretsKey)
 		if err != nil {
@@ -84,7 +87,21 @@ func (c *Client) ChangeSecrets(ctx context.Context, s Submission, remove []strin
 			return nil, err
 		}
 	}
-	return c.change(ctx, cluster.VerbSecret, s.Name, q)
+	r, err := c.change(ctx, cluster.VerbSecret, s.Name, q)
+	if err != nil {
+		return nil, err
+	}
+	if r.Handed(q.ID) == nil && (r.Handover == nil || r.Handover.Nonce != q.ID) {
+		doing("its workers restart without a drain; if its output depends on a secret, keep the old value until it runs")
+		return r, c.awaitSecrets(ctx, r)
+	}
+	done, err := c.handed(ctx, r, q.ID, doing)
+	if cluster.CodeOf(err) == cluster.CodeConflict {
+		return nil, fmt.Errorf("%w\nit keeps its old secrets; if the new ones are right, --no-drain restarts it with them", err)
+	} else if err != nil {
+		return nil, err
+	}
+	return done.Record, nil
 }
 
 // Reseal seals the secrets of a topology for a public key, unless they are. It reports whether it did. No worker
@@ -137,8 +154,8 @@ func (c *Client) box(name, public string, values cluster.Secrets) (b *cluster.Bo
 // restartWait is how long workers may take to stop, and to start with other secrets.
 const restartWait = time.Minute
 
-// AwaitSecrets waits until each worker of a topology runs with the secrets of a record, or with later ones.
-func (c *Client) AwaitSecrets(ctx context.Context, r *cluster.Record) error {
+// awaitSecrets waits until each worker of a topology runs with the secrets of a record, or with later ones.
+func (c *Client) awaitSecrets(ctx context.Context, r *cluster.Record) error {
 	name, id := r.Spec.Name, r.Secrets().ID
 	for until := time.Now().Add(restartWait); ; {
 		d, err := c.Describe(ctx, name)

@@ -11,7 +11,7 @@ import (
 
 // A Handover moves the state of a topology: to a savepoint, to another program, or to other numbers of tasks.
 type Handover struct {
-	Kind         string    `json:"kind"` // savepoint, upgrade, rollback, rescale, scrub, start, restore
+	Kind         string    `json:"kind"` // savepoint, upgrade, rollback, rescale, rotation, scrub, start, restore
 	By           string    `json:"by,omitempty"`
 	BeganAt      time.Time `json:"began_at,omitzero"` // of one that is under way
 	Doing        string    `json:"doing,omitempty"`   // of one that is under way

@@ -129,8 +129,8 @@ func (f *fixture) adopted() {
 		f.t.Errorf("a rollback to a revoked signer's program: %v", err)
 	}
 	r.kill(r.worker())
-	r.until("neither a new process nor the spare one is started", func(d view.Description) bool {
-		return d.Workers[0].State == "failed"
+	f.eventually(60*time.Second, "neither a new process nor the spare one is started", func() bool {
+		return r.look().Topology.Status == cluster.Failed
 	})
 
 	operate[view.Topology](f, "adopt", r.name)
@@ -153,7 +153,7 @@ func (f *fixture) rotated() {
 	}{
 		{[]string{"secret", r.name}, []string{"token=token2"}, "db1 token2"},
 		{[]string{"upgrade", r.name, f.program("counter")}, nil, "db1 token2"},
-		{[]string{"secret", r.name}, []string{"db=db2"}, "db2 token2"},
+		{[]string{"secret", r.name, "--no-drain"}, []string{"db=db2"}, "db2 token2"},
 		{[]string{"rollback", r.name}, nil, "db2 token2"},
 		{[]string{"upgrade", r.name, f.program("counter")}, []string{"token=token3"}, "db2 token3"},
 		{[]string{"rollback", r.name}, nil, "db2 token3"},
@@ -171,6 +171,10 @@ func (f *fixture) rotated() {
 		}
 		r.usesNow(step.want)
 	}
+	if _, err := f.askback("operate", "secret", r.name, "--remove", "db", "--timeout", "60s"); err == nil {
+		f.t.Error("a secret that the program needs was removed")
+	}
+	r.usesNow("db2 ")
 	r.harmAll()
 	r.settle()
 }

@@ -25,6 +25,9 @@ func (c *Core) Adopt(now time.Time, q *cluster.AdoptRequest) (*Write, *cluster.R
 		before.Artefact = *q.Previous
 		next.Previous = &before
 	}
+	if r := t.record; r.Status == cluster.Failed && r.Failure == nil && c.revoked(r.Artefact) { // a worker was refused
+		become(next, cluster.Active, wall(now))
+	}
 	return t.write(next, news(now, "program %.12s is adopted", q.Program.SHA256)), next, nil
 }
 
@@ -45,8 +48,8 @@ func (c *Core) keyProblems(r *cluster.Record) (all []health.Problem) {
 		warn("the user who signed its program is revoked, so a worker that ends is not started again: "+
 			"\"askback adopt %s\" keeps the job", r.Spec.Name)
 	}
-	if why := c.hostWithoutKey(r.Secrets()); why != "" {
-		warn("%s, or give the secrets again with \"askback secret %s\"", why, r.Spec.Name)
+	if why := c.lacksKey(r.Secrets(), r.Tags); why != "" {
+		warn("%s; \"askback secret %s\" gives them again", why, r.Spec.Name)
 	}
 	return all
 }

@@ -181,7 +181,7 @@ func (t *topology) succeed(now, begun time.Time) *Write {
 	endHandover(now, next, "")
 	next.Parked = ""
 	text := fmt.Sprintf("%s to program %.12s after a pause of %v: %s", h.Kind, next.Artefact.SHA256, h.Pause.Round(time.Millisecond), h.Detail)
-	if h.Kind == cluster.ForRescale || h.Kind == cluster.ForScrub {
+	if h.Kind == cluster.ForRescale || h.Kind == cluster.ForScrub || h.Kind == cluster.ForSecrets {
 		text = fmt.Sprintf("%s after a pause of %v: %s", h.Kind, h.Pause.Round(time.Millisecond), h.Detail)
 	}
 	return &Write{Name: r.Spec.Name, Record: next, Events: []cluster.Event{

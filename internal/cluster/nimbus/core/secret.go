@@ -2,6 +2,7 @@ package core
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -11,6 +12,9 @@ import (
 )
 
 // Secret decides that a topology has other secrets. Without a Write the request is a repeated one.
+//
+// Output may depend on a secret, so that a replay with the new value would differ. The state therefore moves to another
+// instance, as in an upgrade. Where it cannot, the workers restart in place.
 func (c *Core) Secret(now time.Time, q *cluster.SecretRequest) (*Write, *cluster.Record, error) {
 	t, err := c.find(q.Name, q.Check())
 	if err != nil {
@@ -24,28 +28,60 @@ func (c *Core) Secret(now time.Time, q *cluster.SecretRequest) (*Write, *cluster
 	has := given.Over(had.Without(q.Remove))
 	has.ID = q.ID
 	switch {
-	case had.ID == q.ID && q.ID != q.Of, len(had.Boxes)+len(has.Boxes) == 0:
+	case !q.Reseals() && (had.ID == q.ID || handed(r, q.ID)), len(had.Boxes)+len(has.Boxes) == 0:
 		return nil, r, nil
 	case had.ID != q.Of:
 		return nil, nil, cluster.CodeConflict.Errorf("the secrets of %s were changed meanwhile: ask again", q.Name)
 	case !c.ready(now):
 		return nil, nil, cluster.CodeUnavailable.Errorf("nimbus has just begun to lead, and waits for its supervisors")
 	}
-	if why := cmp.Or(c.hostWithoutKept(), c.hostWithoutKey(given)); why != "" {
+	if why := cmp.Or(c.hostWithoutKept(), c.lacksKey(given, r.Tags)); why != "" {
 		return nil, nil, cluster.CodeConflict.Errorf("the secrets of %s stay as they are: %s", q.Name, why)
 	}
 	if err := cmp.Or(keepsProgram(r), refuseExcess(has)); err != nil {
 		return nil, nil, err
 	}
-	next := t.change()
-	with := r.Deploy().WithSecrets(has)
+	with, text := r.Deploy().WithSecrets(has), secretNews(q, given.Names())
+	if q.Reseals() || q.NoDrain || !c.movable(t) {
+		w := t.restartWith(now, with, text)
+		return w, w.Record, nil
+	}
+	if err := c.exportable(t); err != nil {
+		return nil, nil, err
+	}
+	next := &cluster.Successor{Deploy: with, Parallel: r.Parallel, Rescaled: r.Rescaled}
+	next.Spec.Plan = r.Plan() // not that of the instance's frames
+	w := c.begin(now, t, &cluster.Handover{Kind: cluster.ForSecrets, Nonce: q.ID, Next: next}, ", with "+text)
+	return w, w.Record, nil
+}
+
+// movable reports whether the state of a topology can move to another instance. It cannot if a worker does not come to
+// run, which a secret may be the cause of.
+func (c *Core) movable(t *topology) bool {
+	if why, _ := c.immobile(t); why != "" || onProbation(t.record) {
+		return false
+	}
+	for _, w := range t.placed {
+		if !c.responsive(w) && w.process != nil && w.process.Error != "" {
+			return false
+		}
+	}
+	return true
+}
+
+// restartWith returns the record of a topology that keeps its instance, and has the secrets of a program.
+func (t *topology) restartWith(now time.Time, with cluster.Deploy, text string) *Write {
+	r, next := t.record, t.change()
 	next.Sealed, next.Kept = with.Sealed, with.Kept
-	next.Previous = retire(r.Previous, slices.Concat(given.Names(), q.Remove))
-	return t.write(next, news(now, "%s", secretNews(q, given.Names()))), next, nil
+	next.Previous = retire(r.Previous, slices.Concat(r.Secrets().Names(), with.Secrets().Names()))
+	if r.Status == cluster.Failed && r.Secrets().ID != with.Secrets().ID {
+		become(next, cluster.Active, wall(now))
+	}
+	return t.write(next, news(now, "%s", text))
 }
 
 func secretNews(q *cluster.SecretRequest, given []string) string {
-	if q.ID == q.Of {
+	if q.Reseals() {
 		return "its secrets are sealed for another key"
 	}
 	var all []string
@@ -117,19 +153,49 @@ func (c *Core) hostWithoutKept() string {
 	return ""
 }
 
-// hostWithoutKey names a supervisor that has keys and cannot open one of the boxes; "" if there is none.
-func (c *Core) hostWithoutKey(k cluster.Kept) string {
-	for _, name := range slices.Sorted(maps.Keys(c.hosts)) {
-		h := c.hosts[name]
-		if !c.up(h) || h.heartbeat == nil || len(h.heartbeat.SecretsKeys) == 0 {
-			continue
-		}
-		for _, b := range k.Boxes {
-			if b.Sealed.For != "" && !slices.Contains(h.heartbeat.SecretsKeys, b.Sealed.For) {
-				return "supervisor " + name + " cannot open " + strings.Join(b.Sealed.Names, ", ") + ": its secrets.seed " +
-					"lacks the key of the secrets.pub that was used; copy the present files of the keys' directory"
-			}
+// lacksKey returns why a supervisor that has keys, and all of some tags, cannot open one of the boxes; "" if each can.
+func (c *Core) lacksKey(k cluster.Kept, tags []string) string {
+	for _, b := range k.Boxes {
+		able, unable := c.openers(b.Sealed.For, tags)
+		names := strings.Join(b.Sealed.Names, ", ")
+		switch {
+		case b.Sealed.For == "" || len(unable) == 0:
+		case len(able) > 0:
+			return fmt.Sprintf("supervisor %s cannot open %s, and %s can: copy the present secrets.seed there",
+				unable[0], names, able[0])
+		default:
+			return "no supervisor can open " + names + ": use the present secrets.pub, " +
+				"or copy the present secrets.seed to the supervisors"
 		}
 	}
 	return ""
+}
+
+// openers divides the supervisors that have keys, and all of some tags, by whether they have one key.
+func (c *Core) openers(key string, tags []string) (able, unable []string) {
+	for _, name := range slices.Sorted(maps.Keys(c.hosts)) {
+		h := c.hosts[name]
+		lacks := func(tag string) bool { return !slices.Contains(h.Tags, tag) }
+		switch {
+		case !c.up(h) || h.heartbeat == nil || len(h.heartbeat.SecretsKeys) == 0:
+		case h.Drained || slices.ContainsFunc(tags, lacks):
+		case slices.Contains(h.heartbeat.SecretsKeys, key):
+			able = append(able, name)
+		default:
+			unable = append(unable, name)
+		}
+	}
+	return able, unable
+}
+
+// checkKeys refuses a submission whose secrets would keep a worker from its start.
+func (c *Core) checkKeys(q *cluster.SubmitRequest) error {
+	tags := q.Tags
+	if t := c.topologies[q.Spec.Name]; t != nil && q.Resume {
+		tags = t.record.Tags
+	}
+	if why := c.lacksKey(cluster.Deploy{Sealed: q.Sealed}.Secrets(), tags); why != "" {
+		return cluster.CodeConflict.Errorf("%s", why)
+	}
+	return nil
 }

@@ -42,11 +42,35 @@ func (h *handing) hasSecrets(want string) {
 func TestLateRequestBringsNoSecretBack(t *testing.T) {
 	h := newHanding(t, withSecrets("a", 1, "db", "token"), "h1", "h2")
 	first := h.secretRequest("first", "db")
+	first.NoDrain = true
 	h.must(h.secret(first))
 	h.must(h.secret(first)) // its answer was lost
-	h.must(h.secret(h.secretRequest("second", "db")))
+	h.hasSecrets("token=a db=first")
+	second := h.secretRequest("second", "db")
+	h.must(h.secret(second))
+	h.must(h.secret(second))
+	h.ends("")
 	h.refuses(h.secret(first), "changed meanwhile")
 	h.hasSecrets("token=a db=second")
+}
+
+// Output may depend on a secret, so no task replays with the new value. Workers that fail with it change nothing.
+func TestSecretsChangeByHandover(t *testing.T) {
+	h := newHanding(t, withSecrets("a", 1, "db"), "h1", "h2")
+	h.fault = func(_ *cluster.Record, b *cluster.Heartbeat) {
+		if b.Import != nil {
+			b.Import.Refused = "wrong password"
+		}
+	}
+	h.must(h.secret(h.secretRequest("wrong", "db")))
+	h.ends("wrong password")
+	h.hasSecrets("db=a")
+	h.fault = nil
+	h.must(h.secret(h.secretRequest("right", "db")))
+	h.ends("")
+	if h.hasSecrets("db=right"); h.record().Instance == h.first.Instance || h.record().Previous != nil {
+		t.Errorf("the instance has stayed, or a rollback is possible: %+v", h.record())
+	}
 }
 
 func TestSecretsThroughUpgradeAndRollback(t *testing.T) {
@@ -60,6 +84,7 @@ func TestSecretsThroughUpgradeAndRollback(t *testing.T) {
 		t.Errorf("the earlier program keeps secrets of its own: %+v", p.Secrets())
 	}
 	h.must(h.secret(h.secretRequest("new", "db")))
+	h.ends("")
 	h.must(h.rollback("back"))
 	h.ends("")
 	h.hasSecrets("token=b db=new")

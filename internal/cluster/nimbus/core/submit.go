@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -23,7 +24,7 @@ func (c *Core) Admit(q *cluster.SubmitRequest) (s *Submission, first bool, r *cl
 	if err := q.Check(); err != nil {
 		return nil, false, nil, cluster.CodeBadRequest.Errorf("%v", err)
 	}
-	if err := c.checkState(q); err != nil {
+	if err := cmp.Or(c.checkState(q), c.checkKeys(q)); err != nil {
 		return nil, false, nil, err
 	}
 	name := q.Spec.Name

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
@@ -150,6 +151,8 @@ func previous(r *cluster.Record) *cluster.Previous {
 	switch r.Handover.Kind {
 	case cluster.ForRescale, cluster.ForScrub:
 		return r.Previous
+	case cluster.ForSecrets:
+		return retire(r.Previous, slices.Concat(r.Secrets().Names(), r.Handover.Next.Secrets().Names()))
 	case cluster.ForRollback:
 		return nil // a second one would return to the program that was just given up
 	}

@@ -113,7 +113,7 @@ func (l *Loop) Level(ctx context.Context, q *cluster.LevelRequest) (*cluster.Rec
 // Secret gives a topology other secrets.
 func (l *Loop) Secret(ctx context.Context, q *cluster.SecretRequest) (*cluster.Record, error) {
 	w, r, err := l.Core.Secret(l.cfg.Now(), q)
-	return l.commit(ctx, cluster.VerbSecret, w, r, err)
+	return l.commit(ctx, cluster.VerbSecret, begunFor(ctx, w, q.ID), r, err)
 }
 
 // Adopt gives the programs of a topology other signatures.

@@ -37,6 +37,14 @@ func (l *Loop) attribute(ctx context.Context, verb string, r *cluster.Record, w 
 	w.Events[0].Text += ", by " + by
 }
 
+// begunFor is begunBy for a request that need not begin a handover, and may leave another one under way.
+func begunFor(ctx context.Context, w *core.Write, nonce string) *core.Write {
+	if w != nil && w.Record.Handover != nil && w.Record.Handover.Nonce == nonce {
+		return begunBy(ctx, w)
+	}
+	return w
+}
+
 // begunBy records who has asked for the handover that a decision begins, if it does.
 func begunBy(ctx context.Context, w *core.Write) *core.Write {
 	if w != nil && w.Record.Handover != nil {
