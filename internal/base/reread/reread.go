@@ -13,9 +13,10 @@ type File[T any] struct {
 	read    func(path string) (T, error)
 	changed func(error)
 
-	mu    sync.Mutex
-	seen  os.FileInfo // nil: the file was missing
-	value T
+	mu     sync.Mutex
+	seen   os.FileInfo // nil: the file was missing
+	failed bool        // to read it; the cause may pass while the file stays the same
+	value  T
 }
 
 // Open reads a file. Changed is called after each later change, with the error if the new content cannot be used.
@@ -33,15 +34,17 @@ func (f *File[T]) Get() T {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	now, _ := os.Stat(f.path)
-	if same(f.seen, now) {
+	unchanged := same(f.seen, now)
+	if unchanged && !f.failed {
 		return f.value
 	}
-	f.seen = now
 	value, err := f.read(f.path)
-	if err == nil {
+	if f.seen, f.failed = now, err != nil; err == nil {
 		f.value = value
 	}
-	f.changed(err)
+	if err == nil || !unchanged {
+		f.changed(err)
+	}
 	return f.value
 }
 

@@ -52,3 +52,33 @@ func TestFileKeepsTheLastGoodContent(t *testing.T) {
 		}
 	}
 }
+
+// A file that was copied as root becomes readable by chown, which changes neither its time, its size nor its mode.
+func TestFileIsReadAgainAfterAFailure(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "number")
+	if err := os.WriteFile(path, []byte("1"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var told []error
+	denied := false
+	f, err := reread.Open(path, func(path string) (int, error) {
+		if denied {
+			return 0, os.ErrPermission
+		}
+		return number(path)
+	}, func(err error) { told = append(told, err) })
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(path, []byte("22"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	denied = true
+	f.Get()
+	f.Get()
+	denied = false
+	f.Get()
+	if got := f.Get(); got != 22 || len(told) != 2 || told[1] != nil {
+		t.Errorf("%d, want 22; told %v", got, told)
+	}
+}

@@ -3,6 +3,7 @@ package auth
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -65,5 +66,11 @@ func useCA(dir string, next nextCA, _ []byte) ([]string, error) {
 }
 
 func retireCA(dir string, next nextCA, accepted []byte) ([]string, error) {
-	return []string{caFile}, replace(filepath.Join(dir, caFile), bytes.ReplaceAll(accepted, next.Old, nil))
+	var others []byte
+	for block, rest := pem.Decode(accepted); block != nil; block, rest = pem.Decode(rest) {
+		if cert := pem.EncodeToMemory(block); !bytes.Equal(cert, next.Old) {
+			others = append(others, cert...)
+		}
+	}
+	return []string{caFile}, replace(filepath.Join(dir, caFile), others)
 }

@@ -51,3 +51,22 @@ func TestRotationSteps(t *testing.T) {
 		}
 	}
 }
+
+// An editor or a checkout may have changed the ends of the lines.
+func TestOldAuthorityIsRetiredInAnyLayout(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(t.TempDir(), "keys")
+	var o auth.Options
+	must.Do(t, auth.Release{Namespace: "streams", Name: "askback"}.Fit(&o, 1, 1))
+	must.Get(auth.Init(dir, o))
+	path := filepath.Join(dir, "ca.pem")
+	read := func() string { return string(must.Get(os.ReadFile(path))) }
+	must.Do(t, os.WriteFile(path, []byte(strings.ReplaceAll(read(), "\n", "\r\n")), 0o600))
+	for _, step := range []auth.Step{auth.Add, auth.Use, auth.Retire} {
+		must.Get(auth.Rotate(dir, auth.CA, step))
+	}
+	if n := strings.Count(read(), "BEGIN"); n != 1 {
+		t.Errorf("%d authorities are accepted", n)
+	}
+	must.Get(auth.Renew(dir, auth.CertificateValidity))
+}

@@ -11,18 +11,24 @@ import (
 	"github.com/askback/askback/internal/cluster/natscluster"
 )
 
+// renewEvery is the longest time between two looks at a JWT.
+const renewEvery = 5 * time.Second
+
 // renew has a JWT replaced by a request when half its life is over, until ctx ends. The new one counts from the next
-// connection on, which the server asks for when the old one has expired.
-func (w *worker) renew(ctx context.Context, user *natscluster.User, ask func(context.Context) (jwt string, _ error)) {
+// connection on, which the server asks for when the old one has expired. It also asks while the user has no
+// connection: the servers may have retired the JWT's issuer.
+func (w *worker) renew(
+	ctx context.Context, user *natscluster.User, cutOff func() bool, ask func(context.Context) (jwt string, _ error),
+) {
 	var token string
 	var since time.Time
 	for {
 		if now := user.JWT(); now != token {
 			token, since = now, time.Now() // an order may have brought it
 		}
-		pause := time.Minute
+		pause := renewEvery
 		if until := user.Expires(); !until.IsZero() {
-			if life := until.Sub(since); time.Since(since) > life/2 {
+			if life := until.Sub(since); time.Since(since) > life/2 || cutOff() {
 				limited, cancel := context.WithTimeout(ctx, max(life/4, time.Second))
 				if next, err := ask(limited); err != nil {
 					w.log.Warn("the JWT cannot be renewed yet", zap.Time("expires", until), zap.Error(err))
@@ -38,6 +44,11 @@ func (w *worker) renew(ctx context.Context, user *natscluster.User, ask func(con
 			return
 		}
 	}
+}
+
+// renewOwn is renew for the worker's own JWT. Without a connection it cannot ask: its supervisor then restarts it.
+func (w *worker) renewOwn(ctx context.Context) {
+	w.renew(ctx, w.user, func() bool { return false }, w.askForJWT)
 }
 
 // askForJWT asks nimbus for the worker's own.

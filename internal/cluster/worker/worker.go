@@ -194,7 +194,7 @@ func (w *worker) run(ctx context.Context) error {
 	events := routine.Start(context.Background(), w.events.Run) // they outlast the tasks
 	w.group.Go(func() { w.opened <- w.open(ctx) })
 	w.group.Go(func() { w.sendHeartbeats(ctx) })
-	w.group.Go(func() { w.renew(ctx, w.user, w.askForJWT) })
+	w.group.Go(func() { w.renewOwn(ctx) })
 	l := w.core.Assignment()
 	w.log.Info("worker begins", zap.Stringer("slot", w.launch.Slot), zap.Int("tasks", len(l.Tasks)), zap.Uint64("revision", l.Revision))
 	err := w.loop(ctx)

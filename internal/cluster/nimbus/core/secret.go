@@ -29,9 +29,12 @@ func (c *Core) Secret(now time.Time, q *cluster.SecretRequest) (*Write, *cluster
 	case had.ID != q.Of:
 		return nil, nil, cluster.CodeConflict.Errorf("the secrets of %s were changed meanwhile: ask again", q.Name)
 	case !c.ready(now):
-		return nil, nil, cluster.CodeUnavailable.Errorf("nimbus has just begun to lead, and waits for its supervisors")
+		return nil, nil, awaitsHosts()
+	case q.ID != q.Of && c.revoked(r.Artefact):
+		return nil, nil, cluster.CodeConflict.Errorf("the user who signed the program of %s is revoked, so its workers "+
+			"could not restart: run \"askback adopt %[1]s\" first, or upgrade it", q.Name)
 	}
-	if why := cmp.Or(c.hostWithoutKept(), c.hostWithoutKey(given)); why != "" {
+	if why := cmp.Or(c.hostWithoutKept(), c.hostWithoutKey(has), c.hostWithoutAnyKey(r, given)); why != "" {
 		return nil, nil, cluster.CodeConflict.Errorf("the secrets of %s stay as they are: %s", q.Name, why)
 	}
 	if err := cmp.Or(keepsProgram(r), refuseExcess(has)); err != nil {
@@ -42,6 +45,11 @@ func (c *Core) Secret(now time.Time, q *cluster.SecretRequest) (*Write, *cluster
 	next.Sealed, next.Kept = with.Sealed, with.Kept
 	next.Previous = retire(r.Previous, slices.Concat(given.Names(), q.Remove))
 	return t.write(next, news(now, "%s", secretNews(q, given.Names()))), next, nil
+}
+
+// awaitsHosts is the refusal of a leader that does not know yet what its supervisors can do.
+func awaitsHosts() error {
+	return cluster.CodeUnavailable.Errorf("nimbus has just begun to lead, and waits for its supervisors")
 }
 
 func secretNews(q *cluster.SecretRequest, given []string) string {
@@ -91,13 +99,19 @@ func retire(p *cluster.Previous, names []string) *cluster.Previous {
 
 // inherit returns the next program of a topology with the secrets that it is to get. Those of a new program replace
 // the job's. In a rollback the job's are the newer ones.
-func (c *Core) inherit(r *cluster.Record, next cluster.Deploy, back bool) (cluster.Deploy, error) {
-	all := next.Secrets().Over(r.Secrets())
+func (c *Core) inherit(now time.Time, r *cluster.Record, next cluster.Deploy, back bool) (cluster.Deploy, error) {
+	had, brought := r.Secrets(), next.Secrets()
+	all := brought.Over(had)
 	if back {
-		all = r.Secrets().Over(next.Secrets())
+		all, brought = had.Over(brought), brought.Without(had.Names())
+	}
+	if why := c.hostWithoutKey(brought); why != "" {
+		return next, cluster.CodeConflict.Errorf("%s keeps its program: %s", r.Spec.Name, why)
 	}
 	with := next.WithSecrets(all)
 	switch why := c.hostWithoutKept(); {
+	case with.Kept != nil && !c.ready(now):
+		return next, awaitsHosts()
 	case why == "" || with.Kept == nil:
 		return with, refuseExcess(all)
 	case back:
@@ -129,6 +143,19 @@ func (c *Core) hostWithoutKey(k cluster.Kept) string {
 				return "supervisor " + name + " cannot open " + strings.Join(b.Sealed.Names, ", ") + ": its secrets.seed " +
 					"lacks the key of the secrets.pub that was used; copy the present files of the keys' directory"
 			}
+		}
+	}
+	return ""
+}
+
+// hostWithoutAnyKey names a supervisor of a topology's workers that opens no secrets, if some are given; else "".
+func (c *Core) hostWithoutAnyKey(r *cluster.Record, given cluster.Kept) string {
+	if !slices.ContainsFunc(given.Boxes, func(b cluster.Box) bool { return b.Sealed.For != "" }) {
+		return ""
+	}
+	for _, p := range r.Placement {
+		if h := c.hosts[p.Supervisor]; h != nil && c.up(h) && h.heartbeat != nil && len(h.heartbeat.SecretsKeys) == 0 {
+			return "supervisor " + p.Supervisor + " has no --secrets-key to open them"
 		}
 	}
 	return ""

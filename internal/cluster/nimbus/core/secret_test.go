@@ -84,3 +84,77 @@ func TestSecretsBesideRelease03(t *testing.T) {
 	h.ends("")
 	h.hasSecrets("db=a token=b")
 }
+
+// sealedFor is secretRequest with a box for a public key.
+func (h *handing) sealedFor(public, key string, names ...string) *cluster.SecretRequest {
+	q := h.secretRequest(key, names...)
+	q.Box.Sealed.For = public
+	return q
+}
+
+// New secrets stop all workers, and none would be started again.
+func TestSecretKeepsTheWorkersOfARevokedSigner(t *testing.T) {
+	q := withSecrets("a", 1, "db")
+	q.Artefact.Signer = "alice"
+	h := newHanding(t, q, "h1", "h2")
+	h.revoked = "alice"
+	h.refuses(h.secret(h.secretRequest("new", "db")), "askback adopt job")
+	resealed := h.secretRequest("resealed", "db")
+	resealed.ID = resealed.Of
+	h.must(h.secret(resealed))
+}
+
+func TestSecretKeepsTheWorkersOfAHostThatCannotOpenIt(t *testing.T) {
+	h := newHanding(t, program("a", 1), "h1", "h2")
+	has := func(keys map[string][]string) {
+		h.keys = keys
+		h.pass(time.Second)
+	}
+	has(map[string][]string{"h1": {"old"}})
+	h.refuses(h.secret(h.sealedFor("old", "first", "db")), "supervisor h2 has no --secrets-key")
+
+	has(map[string][]string{"h1": {"old"}, "h2": {"old"}})
+	h.join("idle", 2) // it needs no key
+	h.pass(time.Second)
+	h.must(h.secret(h.sealedFor("old", "first", "db")))
+
+	has(map[string][]string{"h1": {"new"}, "h2": {"new"}})
+	h.refuses(h.secret(h.sealedFor("new", "second", "token")), "cannot open db")
+	h.must(h.secret(h.sealedFor("new", "second", "db", "token")))
+}
+
+// A user has missed the new secrets.pub.
+func TestProgramWithSecretsForARetiredKeyIsRefused(t *testing.T) {
+	h := newHanding(t, withSecrets("a", 1, "db"), "h1", "h2")
+	h.keys = map[string][]string{"h1": {"new"}, "h2": {"new"}}
+	h.pass(time.Second)
+	q := withSecrets("b", 1, "db")
+	q.Resume, q.Sealed.For = true, "old"
+	h.refuses(h.resume(q), "cannot open db")
+	q.Sealed.For = "new"
+	h.must(h.resume(q))
+}
+
+// A supervisor of release 0.3 reads no record at all if one has kept secrets.
+func TestNewLeaderKeepsNoSecretsBeforeItKnowsItsSupervisors(t *testing.T) {
+	h := newHanding(t, withSecrets("a", 1, "db"), "h1", "h2")
+	h.forgetful = "h2"
+	h.lead()
+	q := program("b", 1)
+	q.Resume = true
+	if err := h.resume(q); refused(err) != cluster.CodeUnavailable || h.record().UsesKept() {
+		t.Fatalf("got %v, and kept secrets: %v", err, h.record().UsesKept())
+	}
+}
+
+// resume is ask for a submission that may be refused after its preparation.
+func (h *handing) resume(q *cluster.SubmitRequest) error {
+	h.t.Helper()
+	s, _, _, err := h.core.Admit(q)
+	h.must(err)
+	w, err := h.core.Accept(h.now, s, "anna", "process")
+	if err != nil {
+		h.core.Reject(s)
+	}
+	return h.decided(w, nil, err)
+}

@@ -245,7 +245,7 @@ func (c *Core) changeProgram(now time.Time, t *topology, q *cluster.SubmitReques
 	if h.Is(cluster.ForRollback) {
 		p.Kept = t.record.Previous.Kept
 	}
-	if *p, err = c.inherit(t.record, *p, h.Is(cluster.ForRollback)); err != nil {
+	if *p, err = c.inherit(now, t.record, *p, h.Is(cluster.ForRollback)); err != nil {
 		return nil, err
 	}
 	if p.Spec.Changes = nil; h != nil {

@@ -57,6 +57,8 @@ type world struct {
 	loading   bool                                      // no standby is ready
 	outdated  string                                    // a supervisor of an earlier release
 	forgetful string                                    // a supervisor of release 0.3, which keeps no secrets
+	keys      map[string][]string                       // by supervisor: the public keys of secrets that it can open
+	revoked   string                                    // the key of a user
 	report    func(*cluster.Record, *cluster.Heartbeat) // changes the heartbeats of an instance's workers
 }
 
@@ -78,7 +80,8 @@ func newWorld(f fatal, hosts ...string) *world {
 
 // lead begins with the records.
 func (w *world) lead() {
-	w.core = core.New(core.Config{Detection: w.detection, NewInstance: w.story.instance()})
+	revoked := func(key string) bool { return key != "" && key == w.revoked }
+	w.core = core.New(core.Config{Detection: w.detection, NewInstance: w.story.instance(), Revoked: revoked})
 	var records []cluster.Change
 	for _, r := range w.records {
 		records = append(records, r)
@@ -135,7 +138,7 @@ func (w *world) heartbeat(name string) {
 	}
 	b := &cluster.HostHeartbeat{Name: name, Runtime: cluster.Runtime, Started: w.hosts[name].Started, Handovers: name != w.outdated, Standbys: name != w.outdated, Parks: name != w.outdated}
 	b.Keeps = name != w.outdated && name != w.forgetful
-	b.Scrubs = name != w.outdated
+	b.Scrubs, b.SecretsKeys = name != w.outdated, w.keys[name]
 	for _, p := range w.process {
 		if p.Slot.Supervisor == name {
 			b.Workers = append(b.Workers, p)
