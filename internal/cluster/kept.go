@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"crypto/sha256"
 	"fmt"
 	"slices"
 	"strings"
@@ -61,19 +60,21 @@ func (k Kept) Over(older Kept) Kept {
 	case len(k.Boxes) == 0:
 		return older
 	}
-	id := fmt.Sprintf("%.16x", sha256.Sum256([]byte(older.ID+" "+k.ID)))
-	return Kept{ID: id, Boxes: slices.Concat(older.Boxes, k.Boxes)}
+	return Kept{ID: SecretsID(older.ID + " " + k.ID), Boxes: slices.Concat(older.Boxes, k.Boxes)}
 }
 
-// Check returns an error if the secrets together exceed the limits of one submission.
-func (k Kept) Check() error {
-	size := 0
+// CheckSecrets returns an error if the boxes that are stored with a program exceed the limits of one submission.
+func (d Deploy) CheckSecrets() error {
+	k, size := d.Secrets(), 0
 	for _, b := range k.Boxes {
 		size += len(b.Sealed.Box)
 	}
+	if d.Kept != nil && d.Sealed != nil {
+		size += len(d.Sealed.Box)
+	}
 	if n := len(k.Names()); n > maxSecrets || size > MaxSealed {
-		return fmt.Errorf("the job would have %d secrets of %d bytes: want at most %d of %d; "+
-			"remove some with \"askback secret\", or give all of them again", n, size, maxSecrets, MaxSealed)
+		return fmt.Errorf("the job would store %d secrets in %d bytes, with those that are replaced: want at most %d in %d; "+
+			"give all of them again to \"askback upgrade\"", n, size, maxSecrets, MaxSealed)
 	}
 	return nil
 }
@@ -96,7 +97,7 @@ func (d Deploy) Secrets() Kept {
 // without which nobody can open it.
 func (d Deploy) WithSecrets(k Kept) Deploy {
 	whole := slices.ContainsFunc(k.Boxes, func(b Box) bool {
-		return b.Sealed.Key == d.Sealed.ID() && slices.Equal(b.Sealed.Names, d.Sealed.List())
+		return b.Sealed.ID() == d.Sealed.ID() && slices.Equal(b.Sealed.Names, d.Sealed.List())
 	})
 	if d.Sealed != nil && !whole {
 		d.Sealed = &Sealed{Box: d.Sealed.Box}

@@ -1,6 +1,9 @@
 package cluster
 
-import "fmt"
+import (
+	"crypto/sha256"
+	"fmt"
+)
 
 // Sealed holds the secrets of a topology in a form that only supervisors can read: see package secret. It prints names only.
 type Sealed struct {
@@ -27,11 +30,14 @@ func (s *Sealed) String() string {
 
 // ID identifies the submission that the secrets were sealed for; "" is none.
 func (s *Sealed) ID() string {
-	if s == nil {
+	if s == nil || s.Key == "" {
 		return ""
 	}
-	return s.Key
+	return SecretsID(s.Key)
 }
+
+// SecretsID returns the ID of the secrets in a box with that Key. It outlives the box, so it must not reveal the key.
+func SecretsID(key string) string { return fmt.Sprintf("%.16x", sha256.Sum256([]byte(key))) }
 
 // List returns the names.
 func (s *Sealed) List() []string {

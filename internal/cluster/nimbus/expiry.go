@@ -79,6 +79,13 @@ func (e *expiries) noteUser(key string, end cluster.Expiry) {
 	e.users[key] = end
 }
 
+// forgetUsers is for the end of a term: their next requests, with renewed credentials, go to another nimbus.
+func (e *expiries) forgetUsers() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.users = nil
+}
+
 // Expiries returns the ends of this nimbus's own files, of the servers' certificates, and of the credentials of the
 // users that it has heard from. It forgets a user who has expired or is revoked.
 func (n *Nimbus) Expiries() []cluster.Expiry {

@@ -106,6 +106,7 @@ func (t *term) run(ctx context.Context, over <-chan struct{}, why func() error) 
 			t.depose(why())
 		}
 	})
+	defer t.expiries.forgetUsers()
 	defer t.group.Wait()
 	defer t.depose(nil)
 	defer close(t.ended)

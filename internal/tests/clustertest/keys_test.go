@@ -140,7 +140,7 @@ func (f *fixture) allReplaced(old string) {
 	}
 	_, err := f.askback("operate", "secret", "orders", "--secrets-key", filepath.Join(old, "secrets.pub"),
 		"--secret-file", "db="+f.key("trust"), "--timeout", "60s")
-	if err == nil || !strings.Contains(err.Error(), "cannot open db") {
+	if err == nil || !strings.Contains(err.Error(), "no supervisor can open db") {
 		f.t.Errorf("a secret for the retired key: %v", err)
 	}
 }

@@ -2,7 +2,6 @@ package core
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -33,15 +32,18 @@ func (c *Core) Secret(now time.Time, q *cluster.SecretRequest) (*Write, *cluster
 	case had.ID != q.Of:
 		return nil, nil, cluster.CodeConflict.Errorf("the secrets of %s were changed meanwhile: ask again", q.Name)
 	case !c.ready(now):
-		return nil, nil, cluster.CodeUnavailable.Errorf("nimbus has just begun to lead, and waits for its supervisors")
+		return nil, nil, awaitsHosts()
+	case q.ID != q.Of && c.revoked(r.Artefact):
+		return nil, nil, cluster.CodeConflict.Errorf("the user who signed the program of %s is revoked, so its workers "+
+			"could not restart: run \"askback adopt %[1]s\" first, or upgrade it", q.Name)
 	}
-	if why := cmp.Or(c.hostWithoutKept(), c.lacksKey(given, r.Tags)); why != "" {
+	if why := cmp.Or(c.hostWithoutKept(), c.lacksKey(has, r.Tags), c.hostWithoutAnyKey(r, given)); why != "" {
 		return nil, nil, cluster.CodeConflict.Errorf("the secrets of %s stay as they are: %s", q.Name, why)
 	}
-	if err := cmp.Or(keepsProgram(r), refuseExcess(has)); err != nil {
+	with, text := r.Deploy().WithSecrets(has), secretNews(q, given.Names())
+	if err := cmp.Or(keepsProgram(r), refuseExcess(with)); err != nil {
 		return nil, nil, err
 	}
-	with, text := r.Deploy().WithSecrets(has), secretNews(q, given.Names())
 	if q.Reseals() || q.NoDrain || !c.movable(t) {
 		w := t.restartWith(now, with, text)
 		return w, w.Record, nil
@@ -80,6 +82,11 @@ func (t *topology) restartWith(now time.Time, with cluster.Deploy, text string) 
 	return t.write(next, news(now, "%s", text))
 }
 
+// awaitsHosts is the refusal of a leader that does not know yet what its supervisors can do.
+func awaitsHosts() error {
+	return cluster.CodeUnavailable.Errorf("nimbus has just begun to lead, and waits for its supervisors")
+}
+
 func secretNews(q *cluster.SecretRequest, given []string) string {
 	if q.Reseals() {
 		return "its secrets are sealed for another key"
@@ -108,8 +115,8 @@ func keepsProgram(r *cluster.Record) error {
 	return nil
 }
 
-func refuseExcess(k cluster.Kept) error {
-	if err := k.Check(); err != nil {
+func refuseExcess(d cluster.Deploy) error {
+	if err := d.CheckSecrets(); err != nil {
 		return cluster.CodeConflict.Errorf("%v", err)
 	}
 	return nil
@@ -127,15 +134,21 @@ func retire(p *cluster.Previous, names []string) *cluster.Previous {
 
 // inherit returns the next program of a topology with the secrets that it is to get. Those of a new program replace
 // the job's. In a rollback the job's are the newer ones.
-func (c *Core) inherit(r *cluster.Record, next cluster.Deploy, back bool) (cluster.Deploy, error) {
-	all := next.Secrets().Over(r.Secrets())
+func (c *Core) inherit(now time.Time, r *cluster.Record, next cluster.Deploy, back bool) (cluster.Deploy, error) {
+	had, brought := r.Secrets(), next.Secrets()
+	all := brought.Over(had)
 	if back {
-		all = r.Secrets().Over(next.Secrets())
+		all, brought = had.Over(brought), brought.Without(had.Names())
+	}
+	if why := c.lacksKey(brought, r.Tags); why != "" {
+		return next, cluster.CodeConflict.Errorf("%s keeps its program: %s", r.Spec.Name, why)
 	}
 	with := next.WithSecrets(all)
 	switch why := c.hostWithoutKept(); {
+	case with.Kept != nil && !c.ready(now):
+		return next, awaitsHosts()
 	case why == "" || with.Kept == nil:
-		return with, refuseExcess(all)
+		return with, refuseExcess(with)
 	case back:
 		return next, cluster.CodeConflict.Errorf("the earlier program of %s cannot get the present secrets, since %s; "+
 			"or give that program and its secrets to \"askback upgrade\"", r.Spec.Name, why)
@@ -151,51 +164,4 @@ func (c *Core) hostWithoutKept() string {
 		}
 	}
 	return ""
-}
-
-// lacksKey returns why a supervisor that has keys, and all of some tags, cannot open one of the boxes; "" if each can.
-func (c *Core) lacksKey(k cluster.Kept, tags []string) string {
-	for _, b := range k.Boxes {
-		able, unable := c.openers(b.Sealed.For, tags)
-		names := strings.Join(b.Sealed.Names, ", ")
-		switch {
-		case b.Sealed.For == "" || len(unable) == 0:
-		case len(able) > 0:
-			return fmt.Sprintf("supervisor %s cannot open %s, and %s can: copy the present secrets.seed there",
-				unable[0], names, able[0])
-		default:
-			return "no supervisor can open " + names + ": use the present secrets.pub, " +
-				"or copy the present secrets.seed to the supervisors"
-		}
-	}
-	return ""
-}
-
-// openers divides the supervisors that have keys, and all of some tags, by whether they have one key.
-func (c *Core) openers(key string, tags []string) (able, unable []string) {
-	for _, name := range slices.Sorted(maps.Keys(c.hosts)) {
-		h := c.hosts[name]
-		lacks := func(tag string) bool { return !slices.Contains(h.Tags, tag) }
-		switch {
-		case !c.up(h) || h.heartbeat == nil || len(h.heartbeat.SecretsKeys) == 0:
-		case h.Drained || slices.ContainsFunc(tags, lacks):
-		case slices.Contains(h.heartbeat.SecretsKeys, key):
-			able = append(able, name)
-		default:
-			unable = append(unable, name)
-		}
-	}
-	return able, unable
-}
-
-// checkKeys refuses a submission whose secrets would keep a worker from its start.
-func (c *Core) checkKeys(q *cluster.SubmitRequest) error {
-	tags := q.Tags
-	if t := c.topologies[q.Spec.Name]; t != nil && q.Resume {
-		tags = t.record.Tags
-	}
-	if why := c.lacksKey(cluster.Deploy{Sealed: q.Sealed}.Secrets(), tags); why != "" {
-		return cluster.CodeConflict.Errorf("%s", why)
-	}
-	return nil
 }
