@@ -42,6 +42,7 @@ type txnWriter struct {
 
 	claimed  *claimedAt // until the first commit has confirmed it
 	connects connectWatch
+	ends     endWatch
 
 	// The client calls produced for one record at a time.
 	pending sync.WaitGroup
@@ -104,7 +105,7 @@ func (w *txnWriter) Claim(ctx context.Context) (position string, err error) {
 func (w *txnWriter) options() []kgo.Opt {
 	options := []kgo.Opt{
 		kgo.ManualFlushing(), // one request to each broker takes all that is committed together
-		kgo.WithHooks(&w.connects),
+		kgo.WithHooks(&w.connects, &w.ends),
 		kgo.MaxBufferedRecords(math.MaxInt32),
 		kgo.RecordPartitioner(sinkPartitioner{w.positions, w.manual}),
 		kgo.ProducerBatchCompression(compressions[w.compression]),
@@ -118,9 +119,7 @@ func (w *txnWriter) options() []kgo.Opt {
 		kgo.MetadataMinAge(100 * time.Millisecond),
 		kgo.RetryBackoffFn(func(tries int) time.Duration { return 10 * time.Millisecond << min(tries, 6) }),
 		kgo.RetryTimeoutFn(func(key int16) time.Duration {
-			// Without transaction.version 2, a first EndTxn that was only delayed could end the next
-			// transaction half-way. So it is sent once, and the next Claim fences it.
-			if key == kmsg.EndTxn.Int16() {
+			if key == kmsg.EndTxn.Int16() { // the abort of Close gets one try; for commits see endWatch
 				return time.Nanosecond
 			}
 			return time.Second // the runtime tries again, and shows the cause meanwhile
@@ -162,7 +161,7 @@ func (w *txnWriter) Commit(ctx context.Context, records []outgoing, position str
 			return err
 		}
 	}
-	if err := w.client.EndTransaction(ctx, kgo.TryCommit); err != nil {
+	if err := w.ends.commit(ctx, w.client.EndTransaction); err != nil {
 		return w.explainWrite("commit a transaction of "+w.id, err)
 	}
 	w.open = false

@@ -2,10 +2,12 @@ package kafka
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/askback/askback/bolt"
 )
@@ -40,5 +42,19 @@ func TestOnlyAPositionBehindTheCommittedOneHangs(t *testing.T) {
 	s.undecided[8], s.undecided[9] = &kgo.Record{Offset: 6}, &kgo.Record{Offset: 5}
 	if r := s.open(); r == nil || r.Offset != 6 {
 		t.Errorf("got %v, want the position at 6", r)
+	}
+}
+
+// A client may repeat a request at once, and tell nothing of the first.
+func TestNoCommitAfterAnUnansweredRequest(t *testing.T) {
+	var watch endWatch
+	err := watch.commit(t.Context(), func(context.Context, kgo.TransactionEndTry) error {
+		watch.OnBrokerWrite(kgo.BrokerMetadata{}, kmsg.EndTxn.Int16(), 1, 0, 0, nil)
+		watch.OnBrokerWrite(kgo.BrokerMetadata{}, kmsg.EndTxn.Int16(), 1, 0, 0, nil)
+		watch.OnBrokerRead(kgo.BrokerMetadata{}, kmsg.EndTxn.Int16(), 1, 0, 0, nil)
+		return nil
+	})
+	if !errors.Is(err, errUnanswered) {
+		t.Errorf("got %v, want %v", err, errUnanswered)
 	}
 }
