@@ -34,6 +34,7 @@ import (
 	"github.com/askback/askback/internal/transport/localchan"
 	"github.com/askback/askback/internal/transport/natschan"
 	"github.com/askback/askback/internal/transport/natschan/embed"
+	"github.com/askback/askback/internal/transport/natscheck"
 	"github.com/askback/askback/topology"
 )
 
@@ -199,6 +200,9 @@ func (r *run) open(ctx context.Context) (err error) {
 	}
 	if r.nats, err = natschan.Dial(dial); err != nil {
 		return err
+	}
+	if err := natscheck.Bypass(r.nats.Control()); err != nil {
+		r.opt.Log.Warn("the NATS server has a known hole", "error", err)
 	}
 	if r.transport = r.nats; r.opt.Transport == inMemory {
 		r.transport = localchan.New(r.nats.MaxPayload())

@@ -415,3 +415,29 @@ func TestSecret(t *testing.T) {
 		}
 	}
 }
+
+// The server only pretends, so the run gets no further than the warning.
+func TestWarnsOfAServerWithABypass(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	warned := warningOf{"get around permissions", cancel}
+	b, _ := squares("squares", 1)
+	server := askback.WithServer(natstest.PretendSecured(t, "2.12.6"))
+	_, _ = askback.Run(ctx, b, server, askback.WithLogger(slog.New(slog.NewTextHandler(warned, nil))))
+	if ctx.Err() != context.Canceled {
+		t.Error("the run has not warned")
+	}
+}
+
+// A warningOf is a log that calls seen for each warning with a text.
+type warningOf struct {
+	text string
+	seen func()
+}
+
+func (w warningOf) Write(line []byte) (int, error) {
+	if strings.Contains(string(line), "level=WARN") && strings.Contains(string(line), w.text) {
+		w.seen()
+	}
+	return len(line), nil
+}

@@ -147,6 +147,9 @@ func (s *Supervisor) connect() (err error) {
 		if err := natscheck.Version(nc); err != nil {
 			s.cfg.Log.Error("NATS", zap.Error(err))
 		}
+		if err := natscheck.Bypass(nc); err != nil {
+			s.cfg.Log.Warn("the NATS server has a known hole", zap.Error(err))
+		}
 		s.registerAgain()
 	}
 	s.nc, err = c.Connect("supervisor "+s.cfg.Name, s.user, nats.RetryOnFailedConnect(true),

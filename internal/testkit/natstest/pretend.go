@@ -12,8 +12,21 @@ import (
 // connect, and answers their pings.
 func Pretend(t testing.TB, version string) (url string) {
 	t.Helper()
+	return pretend(t, version, false)
+}
+
+// PretendSecured is Pretend for a server that asks for credentials. It takes any, or none.
+func PretendSecured(t testing.TB, version string) (url string) {
+	t.Helper()
+	return pretend(t, version, true)
+}
+
+func pretend(t testing.TB, version string, secured bool) (url string) {
+	t.Helper()
+	const info = `INFO {"server_id":"TEST","version":"%s","proto":1,"headers":true,"jetstream":true,` +
+		`"auth_required":%t,"max_payload":1048576}` + "\r\n"
 	return fmt.Sprint("nats://127.0.0.1:", listen(t, func(c net.Conn) {
-		fmt.Fprintf(c, `INFO {"server_id":"TEST","version":"%s","proto":1,"headers":true,"jetstream":true,"max_payload":1048576}`+"\r\n", version)
+		fmt.Fprintf(c, info, version, secured)
 		for lines := bufio.NewScanner(c); lines.Scan(); {
 			if strings.HasPrefix(lines.Text(), "PING") {
 				fmt.Fprint(c, "PONG\r\n")
