@@ -12,12 +12,15 @@ import (
 	"time"
 )
 
-// fuzzRuns is how many inputs each target is given: one to five seconds for most. A number, since a limit of time fails
-// now and then without a finding (https://go.dev/issue/75804).
-const fuzzRuns = "10000x"
+// How many inputs each target is given. Numbers, since a limit of time fails now and then without a finding
+// (https://go.dev/issue/75804).
+const (
+	fuzzRuns        = "10000x" // one to five seconds for most
+	fuzzRunsAtNight = "300000x"
+)
 
 // fuzz fuzzes each target. An input that fails is left in the package's testdata.
-func fuzz(ctx context.Context) error {
+func fuzz(ctx context.Context, runs string) error {
 	tests, err := findTests(".")
 	if err != nil {
 		return err
@@ -26,14 +29,14 @@ func fuzz(ctx context.Context) error {
 		return errors.New("no fuzz test was found")
 	}
 	for _, dir := range slices.Sorted(maps.Keys(tests.fuzz)) {
-		if err := fuzzPackage(ctx, dir, tests.fuzz[dir]); err != nil {
+		if err := fuzzPackage(ctx, dir, tests.fuzz[dir], runs); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func fuzzPackage(ctx context.Context, dir string, targets []string) error {
+func fuzzPackage(ctx context.Context, dir string, targets []string, runs string) error {
 	work, err := os.MkdirTemp("", "askback-fuzz-")
 	if err != nil {
 		return err
@@ -46,7 +49,7 @@ func fuzzPackage(ctx context.Context, dir string, targets []string) error {
 	}
 	for _, name := range targets {
 		began := time.Now()
-		cmd := command(ctx, []string{program, "-test.run=^$", "-test.fuzz=^" + name + "$", "-test.fuzztime=" + fuzzRuns, "-test.fuzzcachedir=" + work})
+		cmd := command(ctx, []string{program, "-test.run=^$", "-test.fuzz=^" + name + "$", "-test.fuzztime=" + runs, "-test.fuzzcachedir=" + work})
 		cmd.Dir = dir
 		out, err := cmd.CombinedOutput()
 		if err == nil && !bytes.Contains(out, []byte("new interesting")) {

@@ -7,6 +7,8 @@
 //	go run ./internal/tools/check -nightly      both suites at full length and with the race detector, 50,000 schedules of each simulator: hours
 //	go run ./internal/tools/check -all          a step that cannot run here is a failure
 //
+// At night the step newest tests with the newest versions of the libraries on which a guarantee rests.
+//
 // The step vuln reads the database of known vulnerabilities at https://vuln.go.dev, or where the environment variable GOVULNDB
 // says: a mirror, or a copy, file:///path. A step that cannot run is named in the last line.
 //
@@ -96,7 +98,7 @@ func steps(quick bool) []step {
 		{name: "instrument", slow: true, needs: compiler, args: slices.Concat(compile("-test"), raceFlags, raced)},
 		{name: "race", slow: true, needs: compiler, env: full,
 			args: slices.Concat([]string{"go", "test", "-p=3", "-short", "-vet=off", "-skip", bulky}, raceFlags, raced)},
-		{name: "fuzz", slow: true, do: fuzz},
+		{name: "fuzz", slow: true, do: func(ctx context.Context) error { return fuzz(ctx, fuzzRuns) }},
 	}
 }
 
@@ -129,6 +131,8 @@ func nights() []step {
 		{name: "restores", args: []string{
 			"go", "test", "-count=1", "-timeout=8h", "./internal/sim/clustersim", "-run", "^TestRestores$", "-seeds", "20000",
 		}},
+		{name: "fuzz", do: func(ctx context.Context) error { return fuzz(ctx, fuzzRunsAtNight) }},
+		{name: "newest", do: newest}, // last, since the release of a library can fail it
 	}
 }
 
