@@ -109,9 +109,14 @@ func (d delivery) compare(s *sighting) (likeness, error) {
 	return asDelivered, nil
 }
 
-// sums returns the mark of the first size bytes, and the checksum of the first read. The mark is 0 if the file is gone or shorter.
+// sums returns the mark of the first size bytes, and the checksum of the first read. The mark is 0 if the file is
+// gone, shorter or outside the folder.
 func (s *sighting) sums(size, read int64) (mark, sum uint32, err error) {
-	file, err := openFile(s.path)
+	file, err := s.fence.open(s.path)
+	if errors.Is(err, errOutside) {
+		s.outside = true
+		return 0, 0, nil
+	}
 	if err == nil {
 		defer file.Close()
 		buf := make([]byte, min(size, markBuffer))
@@ -147,6 +152,9 @@ func (f *folder) openDelivery(ctx context.Context, d delivery) (*deliveryReader,
 			return nil, final(outage(errFind))
 		}
 		r, err = f.reads.Open(ctx, path, d.at)
+	}
+	if errors.Is(err, errOutside) {
+		return nil, d.outsideError()
 	}
 	if err != nil {
 		return nil, err

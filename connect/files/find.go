@@ -19,7 +19,8 @@ type selection struct {
 	patterns []string
 	match    []string
 	exclude  []string
-	entered  func(dir string) // if not nil, it is told where find looks
+	entered  func(dir string)  // if not nil, it is told where find looks
+	linked   func(path string) // if not nil, it is told of the links there
 }
 
 func (s selection) check() error {
@@ -172,6 +173,11 @@ func (t tree) ReadDir(name string) ([]fs.DirEntry, error) {
 	}
 	t.enter(name)
 	entries, err := os.ReadDir(t.path(name))
+	for _, e := range entries {
+		if t.of.linked != nil && e.Type()&fs.ModeSymlink != 0 {
+			t.of.linked(filepath.Join(t.root, name, e.Name()))
+		}
+	}
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, nil

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -31,6 +30,7 @@ const restPerFile = time.Millisecond
 type folder struct {
 	*watchOptions
 	reads    connect.Input[source.InPlace, droppedEnd] // of Read, which opens the files
+	fence    fence
 	topology string
 	tasks    int
 	released atomic.Pointer[map[string]droppedEnd]
@@ -42,12 +42,16 @@ type folder struct {
 	warned   string
 	awaited  map[string]*sighting // by path: the task's files that are not admitted yet
 	taken    []*sighting          // see hold
+
+	toldOutside map[string]bool // see warnOfLinks
 }
 
 // A sighting is a file as it has been since some time.
 type sighting struct {
 	fileStat
 	path    string
+	fence   fence
+	outside bool // the path leads out of the fence
 	since   time.Time
 	mark    uint32   // 0 until it is needed
 	holds   string   // the partition whose content it was found to have
@@ -62,6 +66,7 @@ type folderView struct {
 	rootID  uint64
 	byPath  map[string]*sighting
 	byInode map[uint64][]*sighting
+	outside map[string]bool // the paths that lead out of the fence, also to other things than files
 }
 
 func (f *folder) look(before map[string]*sighting) (*folderView, error) {
@@ -84,7 +89,7 @@ func (f *folder) look(before map[string]*sighting) (*folderView, error) {
 		return nil, err
 	}
 	v.rootID = stat.inode.number ^ uint64(stat.born) // the roots of all disks have one number
-	paths, err := f.find(f.patterns[0])
+	paths, err := f.findWithLinks()
 	if err != nil {
 		return nil, err
 	}
@@ -92,21 +97,35 @@ func (f *folder) look(before map[string]*sighting) (*folderView, error) {
 	if err != nil {
 		return nil, err
 	}
+	var inside yard
+	if !f.followLinks {
+		if inside, err = f.fence.enter(); err != nil {
+			return nil, err
+		}
+		defer inside.root.Close()
+	}
+	v.outside = map[string]bool{}
 	now := time.Now()
 	for _, path := range paths {
 		if moved != "" && strings.HasPrefix(path, moved) {
 			continue
 		}
 		stat, err := statFile(path)
-		if err != nil && !absent(err) && !f.excludes(path) {
+		s := before[path]
+		same := s != nil && s.fileStat == stat
+		// A file that was inside needs no second look: the fence is asked again when it is opened.
+		if (!same || s.outside) && inside.leadsOut(path) {
+			v.outside[path] = true
+		} else if err != nil && !absent(err) && !f.excludes(path) {
 			return nil, err
-		} else if !stat.regular {
+		}
+		if !stat.regular {
 			continue
 		}
-		s := before[path]
-		if s == nil || s.fileStat != stat {
-			s = &sighting{fileStat: stat, path: path, since: now}
+		if !same {
+			s = &sighting{fileStat: stat, path: path, fence: f.fence, since: now}
 		}
+		s.outside = v.outside[path]
 		s.claimed, v.byPath[path], v.byInode[stat.inode.number] = false, s, append(v.byInode[stat.inode.number], s)
 	}
 	return v, nil
@@ -147,6 +166,7 @@ func (f *folder) List(ctx context.Context, known connect.Known[droppedEnd]) (con
 		return l, final(outage(err))
 	}
 	f.seen = v.byPath
+	f.warnOfLinks(ctx, v)
 	missing, unread := map[string]time.Time{}, 0
 	for name, at := range known.Positions {
 		d, ended := deliveryOf(name, at), known.Ended[name]
@@ -281,7 +301,7 @@ func (f *folder) admit(ctx context.Context, v *folderView, known connect.Known[d
 
 // heldOpen reports whether a writer is known to have a file open, and warns if that has held it up for long.
 func (f *folder) heldOpen(ctx context.Context, s *sighting) bool {
-	open, _ := beingWritten(s.path)
+	open, _ := beingWritten(f.fence, s.path)
 	if open && !s.told && time.Since(s.since) > f.settle+f.forgetAfter {
 		s.told = true
 		reading.TaskOf(ctx).Warn("a file waits for its writer", fmt.Errorf("%s does not change, and a process has it open for writing: let that close it", s.path))
@@ -289,10 +309,14 @@ func (f *folder) heldOpen(ctx context.Context, s *sighting) bool {
 	return open
 }
 
-// leavesOut reports whether a file or a directory above it is excluded or hidden, or is named like one that is being written.
-func (f *folder) leavesOut(v *folderView, s *sighting) bool {
-	rel, _ := filepath.Rel(v.root, s.path)
-	return f.excludes(s.path) || slices.ContainsFunc(strings.Split(strings.ToLower(filepath.ToSlash(rel)), "/"), func(name string) bool {
+// leavesOut reports whether a file is neither to be read nor to be taken away.
+func (f *folder) leavesOut(v *folderView, s *sighting) bool { return s.outside || f.ignores(v, s.path) }
+
+// ignores reports whether a file or a directory above it is excluded or hidden, or is named like one that is being
+// written.
+func (f *folder) ignores(v *folderView, path string) bool {
+	rel, _ := filepath.Rel(v.root, path)
+	return f.excludes(path) || slices.ContainsFunc(strings.Split(strings.ToLower(filepath.ToSlash(rel)), "/"), func(name string) bool {
 		return strings.HasPrefix(name, ".") || strings.HasPrefix(name, "~$") || strings.HasSuffix(name, "~") || name == "_temporary" ||
 			slices.Contains([]string{".tmp", ".temp", ".part", ".partial", ".filepart", ".crdownload"}, filepath.Ext(name))
 	})
@@ -317,8 +341,8 @@ func (f tidiedFolder) Close() error {
 
 // hold opens a file that is to be taken away, unless it is known to have no writer, and returns its path.
 func (f *folder) hold(s *sighting) string {
-	if _, known := beingWritten(s.path); !known && s.file == nil && len(f.taken) < 256 && runtime.GOOS != "windows" { // which removes no open file
-		s.file, _ = openFile(s.path) // letGo takes nil
+	if _, known := beingWritten(f.fence, s.path); !known && s.file == nil && len(f.taken) < 256 && runtime.GOOS != "windows" { // which removes no open file
+		s.file, _ = f.fence.open(s.path) // letGo takes nil
 		s.since, f.taken = time.Now(), append(f.taken, s)
 	}
 	return s.path
@@ -355,22 +379,4 @@ func (f *folder) tidy(ctx context.Context, v *folderView, name string, homes []*
 		}
 	}
 	return gone
-}
-
-func (f *folder) takeAway(root, path string) error {
-	if f.moveTo == nil {
-		return os.Remove(path)
-	}
-	rel, _ := filepath.Rel(root, path)
-	first := filepath.Join(*f.moveTo, rel)
-	if err := os.MkdirAll(filepath.Dir(first), 0o777); err != nil {
-		return err
-	}
-	for to, n := first, 1; ; to, n = fmt.Sprint(first, ".", n), n+1 {
-		if _, err := os.Lstat(to); errors.Is(err, fs.ErrNotExist) {
-			return os.Rename(path, to)
-		} else if err != nil {
-			return err
-		}
-	}
 }

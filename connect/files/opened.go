@@ -82,8 +82,8 @@ func checksum(sum uint32, f io.ReaderAt, from, to int64, buf []byte) (uint32, er
 }
 
 // open opens a file of a list. Space has scan.ReadBytes+markBuffer bytes, and is the file's until it is closed.
-func (f inputFile) open(ctx context.Context, sample int64, space []byte) (*openedFile, error) {
-	file, err := openFile(f.path)
+func (f inputFile) open(ctx context.Context, within fence, sample int64, space []byte) (*openedFile, error) {
+	file, err := within.open(f.path)
 	switch {
 	case absent(err):
 		return nil, failure.WithRemedy(fmt.Errorf("%w: %w", ErrChanged, err), putBack)

@@ -113,6 +113,7 @@ type listedFile struct {
 // A readInput is a task's part of a ReadSource. The name of a partition is the path of its file.
 type readInput struct {
 	*readOptions
+	fence    fence // of Watch
 	topology string
 	leave    func()   // see reads.enter
 	lengths  sync.Map // by path: the estimated length of a text that is not that of its file
@@ -181,7 +182,7 @@ func (in *readInput) Open(ctx context.Context, name string, at scan.End[listedFi
 	}
 	s.Bound(ctx)
 	r := &fileReader{Scanner: s, of: in, seen: at.File, space: fileSpaces.Get().(*[scan.ReadBytes + markBuffer]byte)}
-	if r.file, err = f.open(ctx, at.File.Sample, r.space[:]); err != nil {
+	if r.file, err = f.open(ctx, in.fence, at.File.Sample, r.space[:]); err != nil {
 		return nil, final(err)
 	}
 	if err := r.seek(at); err != nil {

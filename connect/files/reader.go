@@ -360,7 +360,7 @@ func (r *reader) open(at spot) error {
 	if r.space == nil {
 		r.space = make([]byte, scan.ReadBytes+markBuffer)
 	}
-	f, err := r.list.files[r.number].open(r.ctx, r.list.sample, r.space)
+	f, err := r.list.files[r.number].open(r.ctx, fence{}, r.list.sample, r.space)
 	if err != nil {
 		return err
 	}

@@ -30,8 +30,8 @@ func statFile(path string) (fileStat, error) {
 
 // beingWritten reports whether a process has a file open for writing, if that is known: a lease for reading is then denied.
 // Only the owner of the file may ask, and a file system on the network denies leases for other reasons too.
-func beingWritten(path string) (is, known bool) {
-	file, err := openFile(path)
+func beingWritten(within fence, path string) (is, known bool) {
+	file, err := within.open(path)
 	if err != nil {
 		return false, false
 	}

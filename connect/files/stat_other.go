@@ -8,4 +8,4 @@ func writable(string) error { return nil }
 
 func sendsEvents(string) bool { return false }
 
-func beingWritten(string) (is, known bool) { return false, false }
+func beingWritten(fence, string) (is, known bool) { return false, false }

@@ -27,6 +27,7 @@ type watchOptions struct {
 	*readOptions
 	settle           time.Duration
 	remove, skipLost bool
+	followLinks      bool
 	moveTo           *string
 	forgetAfter      time.Duration // a file that is missing may be on its way to another name
 	waiting, most    int           // files of a task: those that are not read yet, and all
@@ -40,7 +41,8 @@ type watchOptions struct {
 // It reads each file once, as Read does, when the file has not changed for the time of Settle. It leaves
 // out empty and hidden files, and temporary names such as *.tmp and *.part. A file that is renamed within
 // the folder is not read again, and another file under a known name is read. A file that grows after it
-// was begun, or is gone before its end, fails the topology with ErrChanged. docs/connect/logs.md has the limits.
+// was begun, or is gone before its end, fails the topology with ErrChanged. A link that leads out of the folder is
+// left alone, with a warning; see FollowLinks. docs/connect/logs.md has the limits.
 func Watch[T any](f format.Format[T], folder string) *WatchSource[T] {
 	set, untyped := newWatch(source.FormatOf(f), folder)
 	return &WatchSource[T]{(*connect.Source[T])(unsafe.Pointer(untyped)), set}
@@ -98,6 +100,10 @@ func (s *WatchSource[T]) MoveTo(dir string) *WatchSource[T] { s.set.moveTo = &di
 // SkipLost goes on, with a warning, without the unread records of a file that is gone or replaced.
 func (s *WatchSource[T]) SkipLost() *WatchSource[T] { s.set.skipLost = true; return s }
 
+// FollowLinks reads files also through symbolic links that lead out of the folder. Whoever can write to the folder
+// can then have the job read any file that its user may read, and with Delete or MoveTo take such files away.
+func (s *WatchSource[T]) FollowLinks() *WatchSource[T] { s.set.followLinks = true; return s }
+
 func (s *watchOptions) open(task bolt.Task) (connect.Input[source.InPlace, droppedEnd], error) {
 	switch {
 	case s.patterns[0] == "":
@@ -114,6 +120,10 @@ func (s *watchOptions) open(task bolt.Task) (connect.Input[source.InPlace, dropp
 		return nil, err
 	}
 	f := &folder{watchOptions: s, reads: reads, topology: task.Topology, tasks: task.Parallel}
+	if !s.followLinks {
+		f.fence = fenceOf(s.patterns[0])
+		reads.(*readInput).fence = f.fence
+	}
 	if s.remove || s.moveTo != nil {
 		return tidiedFolder{f}, nil
 	}

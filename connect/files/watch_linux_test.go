@@ -26,7 +26,7 @@ func TestWatchWaitsForTheWriter(t *testing.T) {
 	s.source.set.forgetAfter = 0
 	writer := must.Get(os.Create(s.path("a")))
 	defer writer.Close()
-	if _, known := beingWritten(s.path("a")); !known {
+	if _, known := beingWritten(fence{}, s.path("a")); !known {
 		t.Skip("the file system has no leases")
 	}
 	must.Get(writer.WriteString("1\n2"))
@@ -58,6 +58,7 @@ func TestWatchWarnsOfAWriterThatGoesOn(t *testing.T) {
 	if got := warningsOfListing(t, f.folder, true); !strings.Contains(got, "what follows byte 0 of "+seen.path) || len(f.taken) > 0 {
 		t.Errorf("the warning is %q, and %d files are held", got, len(f.taken))
 	}
+	f.fence = fence{}
 	if f.hold(&sighting{path: os.DevNull}); len(f.taken) != 1 || f.taken[0].file == nil {
 		t.Error("a file that takes no lease is not held")
 	}
