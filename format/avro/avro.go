@@ -25,6 +25,7 @@ import (
 	"github.com/askback/askback/format"
 	"github.com/askback/askback/format/internal/framing"
 	"github.com/askback/askback/format/internal/registry"
+	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/connector/plaintext"
 	"github.com/askback/askback/internal/row"
 	"github.com/askback/askback/internal/stored/rules"
@@ -225,7 +226,7 @@ func (d *decoder) Header(text []byte, atEnd bool) (int, error) {
 	plan := d.lastFile.Load()
 	if plan == nil || plan.schema != string(schema) {
 		plan = &filePlan{schema: string(schema)}
-		w, err := parse(plan.schema)
+		w, err := parseOfFile(plan.schema)
 		if err == nil {
 			plan.read, err = d.readerOf(newPlanner(d.derived), w)
 		}
@@ -269,6 +270,7 @@ func (d *decoder) Decode(ctx context.Context, header, record []byte, v any) (err
 
 func (d *decoder) decode(ctx context.Context, read reader, body []byte, v any) (rest []byte, err error) {
 	d.in.ctx, d.in.b, d.in.err, d.in.depth = ctx, body, nil, 0
+	d.in.allowance = sizes.AllowanceFor(len(body))
 	value := reflect.ValueOf(v).Elem()
 	value.SetZero()
 	err = read(&d.in, value)

@@ -29,7 +29,10 @@ const unpackedMark = "\xff\xff\xff\xff\xff\xff\xff\xff\xff\xffavro"
 const (
 	maxBlock = 128 << 20 // before and after decompression
 	syncSize = 16
+	portion  = 1 << 20 // about the most bytes in unpacker.out
 )
+
+var errCount = errors.New("a block of the Avro container does not hold the records that it counts")
 
 // Unpack implements plaintext.Unpacker.
 func (*decoder) Unpack(content io.Reader) io.Reader {
@@ -48,28 +51,45 @@ type unpacker struct {
 	codec       string
 	sync        string
 	typ         *node // nil before the header
+
+	// What follows out. A block is checked as a whole, and passed on in portions.
+	large []byte // a record that was not worth copying
+	rest  input  // the other records of the block
+	left  int64  // their number
 }
 
 func (u *unpacker) Read(p []byte) (int, error) {
-	for u.out.Len() == 0 && u.err == nil {
-		if _, u.err = u.src.Peek(1); u.err != nil {
-			break
-		} else if u.typ == nil {
-			u.err = u.header()
-		} else {
-			u.err = u.block()
-		}
-		if errors.Is(u.err, io.EOF) || errors.Is(u.err, io.ErrUnexpectedEOF) {
-			u.err = errors.New("the Avro container is cut short")
-		}
-		if u.err != nil {
-			u.out.Reset() // no record of a damaged block counts
-		}
+	for u.out.Len() == 0 && len(u.large) == 0 && u.err == nil {
+		u.fill()
 	}
-	if u.out.Len() == 0 {
+	switch {
+	case u.err != nil: // no record of a damaged block counts
 		return 0, u.err
+	case u.out.Len() > 0:
+		return u.out.Read(p)
 	}
-	return u.out.Read(p)
+	n := copy(p, u.large)
+	u.large = u.large[n:]
+	return n, nil
+}
+
+func (u *unpacker) fill() {
+	if u.left > 0 {
+		u.err = u.nextPortion()
+		return
+	}
+	u.rest, u.large = input{}, nil // so that two blocks are not in memory at once
+	if _, u.err = u.src.Peek(1); u.err != nil {
+		return
+	}
+	if u.typ == nil {
+		u.err = u.header()
+	} else {
+		u.err = u.block()
+	}
+	if errors.Is(u.err, io.EOF) || errors.Is(u.err, io.ErrUnexpectedEOF) {
+		u.err = errors.New("the Avro container is cut short")
+	}
 }
 
 func (u *unpacker) long() (n int64) {
@@ -99,24 +119,36 @@ func (u *unpacker) header() (err error) {
 		for ; count > 0 && u.err == nil; count-- {
 			key := string(u.take(u.long()))
 			if value := u.take(u.long()); key == "avro.schema" {
-				schema = string(value)
+				schema = string(value[:min(len(value), maxSchema+1)]) // enough to be refused
 			} else if key == "avro.codec" {
-				u.codec = string(value)
+				u.codec = string(value[:min(len(value), 100)])
 			}
 		}
 	}
 	u.sync = string(u.take(syncSize))
 	u.out.WriteString(unpackedMark)
-	u.add([]byte(schema))
-	if u.typ, err = parse(schema); u.err == nil && err != nil {
+	u.out.Write(binary.AppendUvarint(nil, uint64(len(schema))))
+	u.large = []byte(schema)
+	if u.typ, err = parseOfFile(schema); u.err == nil && err != nil {
 		return errors.New(err.Error()) // it may wrap io.EOF
 	}
 	return u.err
 }
 
-func (u *unpacker) add(record []byte) {
-	u.out.Write(binary.AppendUvarint(u.out.AvailableBuffer(), uint64(len(record))))
-	u.out.Write(record)
+// nextPortion passes on some records of the block.
+func (u *unpacker) nextPortion() (err error) {
+	for ; u.left > 0 && u.out.Len() < portion && len(u.large) == 0 && err == nil; u.left-- {
+		record := u.rest.b
+		err = u.rest.skip(u.typ, 0)
+		record = record[:len(record)-len(u.rest.b)]
+		u.out.Write(binary.AppendUvarint(u.out.AvailableBuffer(), uint64(len(record))))
+		if len(record) > portion {
+			u.large = record
+		} else {
+			u.out.Write(record)
+		}
+	}
+	return err
 }
 
 func (u *unpacker) block() (err error) {
@@ -131,13 +163,17 @@ func (u *unpacker) block() (err error) {
 	if in.b, err = u.decompress(in.b); err != nil {
 		return err
 	}
-	for ; count > 0 && count <= maxBlock && err == nil; count-- {
-		record := in.b
-		err = in.skip(u.typ, 0)
-		u.add(record[:len(record)-len(in.b)])
+	if count < 0 || count > maxBlock {
+		return errCount
 	}
-	if err != nil || count != 0 || len(in.b) > 0 {
-		return errors.New("a block of the Avro container does not hold the records that it counts")
+	u.rest, u.left = in, count
+	err = u.nextPortion()
+	in = u.rest
+	for left := u.left; left > 0 && err == nil && !u.typ.void; left-- {
+		err = in.skip(u.typ, 0)
+	}
+	if err != nil || len(in.b) > 0 {
+		return errCount
 	}
 	return nil
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/askback/askback/format/debezium"
 	"github.com/askback/askback/format/internal/cdc"
 	"github.com/askback/askback/format/internal/registry"
+	"github.com/askback/askback/internal/base/sizes"
 )
 
 // Debezium is the format of Debezium's change events in the wire format of a schema registry. It only
@@ -52,7 +53,7 @@ func changeReader(client *registry.Client) func() (cdc.Reader, error) {
 		} else if id != nil {
 			rest = record
 		}
-		in := input{b: rest}
+		in := input{b: rest, allowance: sizes.AllowanceFor(len(rest))}
 		value := in.tree(s.avro, 0)
 		if len(in.b) > 0 {
 			in.fail(fmt.Errorf("%d bytes are left behind the value: the record was written with another schema", len(in.b)))
@@ -105,7 +106,7 @@ func (in *input) tree(n *node, depth int) any {
 	if depth > maxDepth {
 		in.fail(errDeep)
 	}
-	if in.err != nil {
+	if !in.spend(2 * anyBytes) {
 		return nil
 	}
 	switch n.kind {
@@ -136,12 +137,16 @@ func (in *input) tree(n *node, depth int) any {
 			return base64.StdEncoding.EncodeToString(b)
 		}
 	case "record":
+		if !in.spend(objectBytes(len(n.fields))) {
+			return nil
+		}
 		fields := make(map[string]any, len(n.fields))
 		for i := range n.fields {
 			fields[n.fields[i].name] = in.tree(n.fields[i].typ, depth+1)
 		}
 		return fields
 	case "array", "map":
+		in.spend(objectBytes(0))
 		list, entries := []any{}, map[string]any{}
 		in.err = cmp.Or(in.items(func(int) error {
 			if n.kind == "array" {

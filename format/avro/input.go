@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"unsafe"
+
+	"github.com/askback/askback/internal/base/sizes"
 )
 
 const (
@@ -28,6 +30,8 @@ type input struct {
 	depth int
 	slab  []byte // room for strings
 	slot  any    // for the value of a map
+
+	allowance sizes.Allowance // for the record's value; skip takes none
 }
 
 func (in *input) fail(err error) { in.b, in.err = nil, cmp.Or(in.err, err) }
@@ -88,6 +92,16 @@ func (in *input) keep(b []byte) string {
 
 // items calls read for each item of an array or a map. Left is how many its block still has.
 func (in *input) items(read func(left int) error) error {
+	return in.blocks(func(count int) (err error) {
+		for ; count > 0 && err == nil; count-- {
+			err = read(count)
+		}
+		return err
+	})
+}
+
+// blocks calls read for each block of an array or a map, with the number of its items.
+func (in *input) blocks(read func(count int) error) error {
 	for most, count := int64(len(in.b))+maxEmpty, in.long(); count != 0 && in.err == nil; count = in.long() {
 		if count < 0 { // the size of the block follows
 			count, _ = -count, in.long()
@@ -95,10 +109,8 @@ func (in *input) items(read func(left int) error) error {
 		if most -= count; most < 0 || count < 0 {
 			return errShort
 		}
-		for ; count > 0; count-- {
-			if err := read(int(count)); err != nil {
-				return err
-			}
+		if err := read(int(count)); err != nil {
+			return err
 		}
 	}
 	return in.err
@@ -121,12 +133,15 @@ func (in *input) skip(n *node, depth int) error {
 			return in.skip(n.branches[i], depth)
 		}
 	case "record":
-		for i := range n.fields {
-			if err := in.skip(n.fields[i].typ, depth+1); err != nil {
+		for _, part := range n.solid {
+			if err := in.skip(part, depth+1); err != nil {
 				return err
 			}
 		}
 	case "array", "map":
+		if n.kind == "array" && n.elem.void {
+			return in.blocks(func(int) error { return nil })
+		}
 		return in.items(func(int) error {
 			if n.kind == "map" {
 				in.bytes()

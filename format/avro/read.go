@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/row"
 )
 
@@ -32,6 +33,7 @@ type planner struct {
 	tags    []any      // of the writer's fields that are read
 	lacks   bool       // the writer lacks a field
 	path    string     // that leads to member
+	depth   int        // of the records around it
 	units   *sync.Map  // of the coder, if the writer is not its own schema
 	mixed   []bareUnit // see noteBare
 
@@ -146,12 +148,12 @@ func (p *planner) branch(w, r, own *node, choice []member, t reflect.Type) (_ re
 	if t.Kind() != reflect.Pointer {
 		return read, err
 	}
-	return func(in *input, v reflect.Value) error {
+	return spending(int(baseOf(t).Size()), func(in *input, v reflect.Value) error {
 		for ; v.Kind() == reflect.Pointer; v = v.Elem() {
 			v.Set(reflect.New(v.Type().Elem()))
 		}
 		return read(in, v)
-	}, err
+	}), err
 }
 
 // null leaves a value zero. Declared says that this stands for null, though the type has no nil.
@@ -235,6 +237,9 @@ func (p *planner) value(w, r *node, t reflect.Type) (reader, error) {
 		r = w
 	}
 	switch k := t.Kind(); {
+	case !whole && w.measures() == number:
+		read, err := p.scalar(w, r, t)
+		return spendingDigits(w, read), err
 	case !whole:
 		return p.scalar(w, r, t)
 	case r.kind != w.kind:
@@ -263,7 +268,7 @@ func (p *planner) value(w, r *node, t reflect.Type) (reader, error) {
 // boxed reads a value of some type into an interface.
 func (p *planner) boxed(w, r *node, t reflect.Type) (reader, error) {
 	read, err := p.value(w, r, baseOf(t))
-	return func(in *input, v reflect.Value) error {
+	return spending(int(baseOf(t).Size()), func(in *input, v reflect.Value) error {
 		value := reflect.New(baseOf(t))
 		err := read(in, value.Elem())
 		if t.Kind() != reflect.Pointer {
@@ -271,14 +276,19 @@ func (p *planner) boxed(w, r *node, t reflect.Type) (reader, error) {
 		}
 		v.Set(value)
 		return err
-	}, err
+	}), err
 }
 
 // record reads into the members of a struct, or into a map.
 func (p *planner) record(w, r *node, t reflect.Type, members []member) (_ reader, err error) {
+	p.depth++
+	defer func() { p.depth-- }()
+	if p.depth > maxDepth {
+		return nil, errDeep
+	}
 	if isMap(t) {
 		defer func(outer string) { p.path = outer }(p.path)
-		p.path += " " + w.name // a map takes records of any type
+		p.descend(" ", w.name) // a map takes records of any type
 		for _, f := range r.fields {
 			members = append(members, member{name: f.name, typ: t.Elem()})
 		}
@@ -331,10 +341,16 @@ func (p *planner) record(w, r *node, t reflect.Type, members []member) (_ reader
 			return nil
 		})
 	}
-	object := isMap(t)
+	object, size := isMap(t), len(steps) // a step that takes no memory still takes time
+	if object {
+		size += sizes.MapBytes(len(members), int(t.Key().Size()+t.Elem().Size()))
+	}
 	return func(in *input, v reflect.Value) error {
 		if in.depth++; in.depth > maxDepth {
 			return errDeep
+		}
+		if err := in.allowance.Take(size); err != nil {
+			return err
 		}
 		if object {
 			v.Set(reflect.MakeMapWithSize(t, len(members)))
@@ -349,10 +365,18 @@ func (p *planner) record(w, r *node, t reflect.Type, members []member) (_ reader
 	}, nil
 }
 
+// descend adds a name to the path.
+func (p *planner) descend(separator, name string) {
+	if len(p.path)+len(name) < maxPath {
+		p.path += separator + name
+	}
+}
+
 // inMember returns the reader of a field, which is given the struct or the map.
 func (p *planner) inMember(w, r *node, m member) (reader, error) {
 	defer func(outer member, path string) { p.member, p.path = outer, path }(p.member, p.path)
-	p.member, p.path = m, p.path+"."+m.name
+	p.member = m
+	p.descend(".", m.name)
 	read, err := p.reader(w, r, m.typ)
 	switch {
 	case len(m.index) == 1:
@@ -418,12 +442,16 @@ func arrayReader(read reader, t reflect.Type) reader {
 	if t.Kind() == reflect.Slice {
 		empty = reflect.MakeSlice(t, 0, 0)
 	}
+	size := max(1, int(t.Elem().Size()))
 	return func(in *input, v reflect.Value) error {
 		if empty.IsValid() {
 			v.Set(empty)
 		}
 		n := 0
 		err := in.items(func(left int) error {
+			if err := in.allowance.Take(size); err != nil {
+				return err
+			}
 			if n++; empty.IsValid() {
 				v.Grow(min(left, 64)) // the count is not to be trusted
 				v.SetLen(n)
@@ -440,7 +468,9 @@ func arrayReader(read reader, t reflect.Type) reader {
 }
 
 func mapReader(read reader, t reflect.Type) reader {
-	return func(in *input, v reflect.Value) error {
+	size := int(t.Key().Size() + t.Elem().Size())
+	read = spending(2*size, read)
+	return spending(sizes.MapBytes(0, size), func(in *input, v reflect.Value) error {
 		v.Set(reflect.MakeMap(t))
 		key, value := reflect.New(t.Key()).Elem(), reflect.New(t.Elem()).Elem()
 		return in.items(func(int) error {
@@ -450,5 +480,5 @@ func mapReader(read reader, t reflect.Type) reader {
 			v.SetMapIndex(key, value)
 			return cmp.Or(in.err, err)
 		})
-	}
+	})
 }

@@ -2,7 +2,6 @@ package avro
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
@@ -20,8 +19,10 @@ type node struct {
 	elem     *node // of an array or a map
 	branches []*node
 	symbols  []string
-	fallback string // the default symbol
-	size     int    // of each value, if all have the same
+	fallback string  // the default symbol
+	size     int     // of each value, if all have the same
+	void     bool    // its values take no bytes
+	solid    []*node // of a record: what its bytes consist of; see findSolid
 
 	logical          string // its logical type, if that is one of the specification
 	unit             string // that, or else what its connect.name stands for
@@ -41,11 +42,13 @@ type field struct {
 }
 
 // parse returns the tree of the last schema, which may refer to those before it.
-func parse(texts ...string) (_ *node, err error) {
+func parse(texts ...string) (*node, error) { return parseAs(mended, texts...) }
+
+func parseAs(mend func(text string) string, texts ...string) (_ *node, err error) {
 	var named avro.SchemaCache
 	var s *avro.Schema
 	for _, text := range texts {
-		if s, err = named.Parse(mended(text), laxNames); err != nil {
+		if s, err = named.Parse(mend(text), laxNames); err != nil {
 			return nil, fmt.Errorf("the Avro schema is invalid: %w", err)
 		}
 	}
@@ -54,45 +57,6 @@ func parse(texts ...string) (_ *node, err error) {
 
 // Some producers have registered names that the specification forbids, such as with a hyphen.
 var laxNames = avro.WithLaxNames(nil)
-
-// oddDecimal stands for a decimal whose precision or scale the specification forbids, such as Oracle's NUMBER(5,-2).
-const oddDecimal = "odd decimal"
-
-// mended removes the defaults that do not fit their fields, and hides odd decimals from the library. Java refuses
-// neither, so registries hold such schemas.
-func mended(text string) string {
-	var tree any
-	d := json.NewDecoder(strings.NewReader(text))
-	d.UseNumber()
-	if _, err := avro.Parse(text, laxNames); err == nil || !json.Valid([]byte(text)) || d.Decode(&tree) != nil {
-		return text
-	}
-	var undo []func() map[string]any
-	for left := []any{tree}; len(left) > 0; left = left[1:] {
-		list, _ := left[0].([]any)
-		object, _ := left[0].(map[string]any)
-		if value, ok := object["default"]; ok {
-			delete(object, "default")
-			undo = append(undo, func() map[string]any { object["default"] = value; return object })
-		}
-		if scale := integer(object["scale"]); object["logicalType"] == "decimal" && (scale < 0 || max(scale, 1) > integer(object["precision"])) {
-			object["logicalType"] = oddDecimal
-		}
-		if left = append(left, list...); object != nil {
-			left = append(left, object["type"], object["fields"], object["items"], object["values"])
-		}
-	}
-	show := func() string { b, _ := json.Marshal(tree); return string(b) } // it was JSON
-	valid := func() bool { _, err := avro.Parse(show(), laxNames); return err == nil }
-	if valid() { // one with references is not. It is a writer's, whose defaults play no part
-		for _, restore := range undo {
-			if object := restore(); !valid() {
-				delete(object, "default")
-			}
-		}
-	}
-	return show()
-}
 
 func integer(v any) int { i, _ := strconv.Atoi(fmt.Sprint(v)); return i }
 
@@ -135,6 +99,7 @@ func newNode(s *avro.SchemaNode, space string, named map[string]*node) *node {
 		}
 	}
 	n.annotate(s.LogicalType, s.Props)
+	n.findSolid()
 	return n
 }
 

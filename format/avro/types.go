@@ -186,7 +186,7 @@ func about(err error, format string, arg any) error {
 	return fmt.Errorf(format+": %w", arg, err)
 }
 
-func inField(name string, err error) error { return about(err, "field %s", name) }
+func inField(name string, err error) error { return about(err, "field %.200s", name) }
 
 // quiet is the context of calls that have no task to warn.
 var quiet = context.TODO()
