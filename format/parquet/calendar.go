@@ -29,6 +29,23 @@ var (
 	modernZones = time.Date(1900, 1, 1, 0, 0, 0, 0, time.UTC).Unix()
 )
 
+// setCalendars looks at the notes once for each type, since both they and the leaves may be many.
+func (m *footer) setCalendars(leaves []*node) {
+	type kind struct {
+		physical physical
+		logical  logical
+		zoneless bool
+	}
+	known := map[kind]calendar{}
+	for _, n := range leaves {
+		k := kind{n.physical, n.logical, n.zoneless}
+		if _, ok := known[k]; !ok {
+			known[k] = m.calendarOf(n)
+		}
+		n.calendar = known[k]
+	}
+}
+
 // calendarOf returns that of a leaf, by the marks that Spark and Hive leave. Spark's first versions state only their schema.
 func (m *footer) calendarOf(n *node) calendar {
 	key, since := "legacyDateTime", 3.0

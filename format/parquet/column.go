@@ -24,7 +24,6 @@ import (
 // wrong byte makes it allocate gigabytes, and a damaged LZ4 page doubles a buffer until the process dies.
 
 const (
-	maxHeld       = 1 << 30  // bytes of one page and the dictionary of all columns together
 	maxPageHeader = 16 << 20 // also the largest page that we believe without the footer's word
 	readAhead     = 1 << 20  // for each column, and 64 times that for all
 )
@@ -40,7 +39,7 @@ type column struct {
 	buf     []byte // read, and not taken
 	space   []byte // behind buf
 	plain   []byte // of the page at hand
-	held    int
+	spare   []byte // for encodings that need a copy
 
 	left, inPage     int64 // entries
 	reps, defs       runs
@@ -115,7 +114,11 @@ func (c *column) need(n int) error {
 	}
 	ahead := min(c.chunk.Size, readAhead, int64(64*readAhead/len(c.of.columns)))
 	more, have := int(min(max(int64(n-len(c.buf)), ahead), c.end-c.at)), len(c.buf)
-	c.space = slices.Grow(append(c.space[:0], c.buf...), more)
+	space, err := reserve(c.of, c.space, have+more, 1)
+	if err != nil {
+		return err
+	}
+	c.space = append(space, c.buf...)
 	c.buf, c.at = c.space[:have+more], c.at+int64(more)
 	if more == 0 {
 		return nil
@@ -130,7 +133,7 @@ func (c *column) readPage() (h meta.PageHeader, page []byte, err error) {
 			return h, nil, err
 		}
 		h = meta.PageHeader{}
-		if n, err := decodeThrift(c.buf, &h); err == nil {
+		if n, err := decodeThrift(c.buf, &h, len(c.buf)); err == nil {
 			c.buf = c.buf[n:]
 			break
 		} else if len(c.buf) < window || window >= maxPageHeader {
@@ -141,10 +144,6 @@ func (c *column) readPage() (h meta.PageHeader, page []byte, err error) {
 	if size < 0 || plain < 0 || int64(size) > max(maxPageHeader, c.chunk.Size) || int64(plain) > max(maxPageHeader, c.chunk.PlainSize) ||
 		c.chunk.Codec == meta.Uncompressed && h.Type != meta.DataPageV2 && size != plain {
 		return h, nil, errPage
-	}
-	held := size + plain + len(c.words)
-	if c.of.held, c.held = c.of.held+held-c.held, held; c.of.held > maxHeld {
-		return h, nil, fmt.Errorf("one page of each column takes more than %d bytes together: write the file with smaller pages or row groups", maxHeld)
 	}
 	if err := c.need(size); err != nil {
 		return h, nil, err
@@ -220,7 +219,12 @@ func (c *column) decompress(page []byte, size int) (out []byte, err error) {
 	case size < 0:
 		return nil, errPage
 	}
-	c.plain = slices.Grow(c.plain[:0], size)
+	if c.plain, err = reserve(c.of, c.plain, size, 1); err != nil {
+		return nil, err
+	}
+	if err := c.of.countPage(len(page), size); err != nil {
+		return nil, err
+	}
 	out, n := c.plain[:size:size], 0
 	switch c.chunk.Codec {
 	case meta.Snappy:

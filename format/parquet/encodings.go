@@ -6,15 +6,27 @@ import (
 
 	meta "github.com/parquet-go/parquet-go/format"
 
+	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/stored"
 )
 
-// Values are decoded one at a time, so no count in a file decides how much is allocated.
+// Values are decoded one at a time, so only the count of a dictionary decides how much is allocated.
 
 const plainDictionary meta.Encoding = 2 // RLEDictionary, as older writers call it
 
-func (c *column) setDictionary(page []byte, count int) error {
-	c.data, c.words, c.offsets = stored.Reader{B: page}, nil, []uint32{0}
+func (c *column) setDictionary(page []byte, count int) (err error) {
+	count = max(count, 0)
+	if count/8 > len(page) {
+		return errPage
+	}
+	// The row form of a value has at most two bytes more than the plain one.
+	if c.words, err = reserve(c.of, c.words, len(page)+2*count, 1); err != nil {
+		return err
+	}
+	if c.offsets, err = reserve(c.of, c.offsets, count+1, 4); err != nil {
+		return err
+	}
+	c.data, c.offsets = stored.Reader{B: page}, append(c.offsets, 0)
 	for next := c.plainValues(); count > 0 && !c.data.Bad; count-- {
 		c.words = next(c.words)
 		c.offsets = append(c.offsets, uint32(len(c.words)))
@@ -26,7 +38,12 @@ func (c *column) setDictionary(page []byte, count int) error {
 }
 
 // setValues begins the values of a page. Damage shows only when one is read: a page of NULLs may have no bytes at all.
-func (c *column) setValues(page []byte, encoding meta.Encoding) error {
+func (c *column) setValues(page []byte, encoding meta.Encoding) (err error) {
+	if encoding == meta.ByteStreamSplit || encoding == meta.DeltaByteArray {
+		if c.spare, err = reserve(c.of, c.spare, len(page), 1); err != nil {
+			return err
+		}
+	}
 	c.data = stored.Reader{B: page}
 	r, width := &c.data, c.width()
 	switch {
@@ -50,7 +67,7 @@ func (c *column) setValues(page []byte, encoding meta.Encoding) error {
 			return dst
 		}
 	case encoding == meta.ByteStreamSplit && width > 0 && c.physical != physBool && len(page)%width == 0:
-		r.B = make([]byte, len(page))
+		r.B = c.spare[:len(page)]
 		for i, count := 0, len(page)/width; i < len(page); i++ {
 			r.B[i] = page[i%width*count+i/width]
 		}
@@ -83,9 +100,20 @@ func (c *column) plainValues() func(dst []byte) []byte {
 	case physInt64:
 		return func(dst []byte) []byte { return binary.AppendVarint(dst, int64(r.LittleEndian(8))) }
 	case physBytes:
-		return func(dst []byte) []byte { return stored.AppendText(dst, r.Bytes(r.LittleEndian(4))) }
+		return func(dst []byte) []byte { return stored.AppendText(dst, c.valueBytes(r.LittleEndian(4))) }
 	}
-	return func(dst []byte) []byte { return append(dst, r.Bytes(width)...) }
+	return func(dst []byte) []byte { return append(dst, c.valueBytes(width)...) }
+}
+
+// valueBytes returns the next bytes of the data. It refuses a value that no row can hold, before that is copied.
+func (c *column) valueBytes(n uint64) []byte {
+	b := c.data.Bytes(n)
+	if len(b) > sizes.MaxRecord {
+		c.fail(errLongRow)
+		c.data.Fail()
+		return nil
+	}
+	return b
 }
 
 // deltaTexts reads byte arrays behind their lengths. With prefixes, each begins with some bytes of the one before.
@@ -94,17 +122,26 @@ func (c *column) deltaTexts(withPrefixes bool) func(dst []byte) []byte {
 	if withPrefixes {
 		prefixes = c.passDeltas()
 	}
-	lengths, r, text := c.passDeltas(), &c.data, []byte(nil)
+	lengths, r, text := c.passDeltas(), &c.data, c.spare[:0]
 	return func(dst []byte) []byte {
 		var common uint32
 		if withPrefixes {
 			common = uint32(prefixes.next())
 		}
-		if suffix := r.Bytes(uint64(uint32(lengths.next()))); prefixes.Bad || lengths.Bad || uint64(common) > uint64(len(text)) {
+		suffix := c.valueBytes(uint64(uint32(lengths.next())))
+		switch {
+		case prefixes.Bad || lengths.Bad || uint64(common) > uint64(len(text)):
 			r.Fail()
-		} else if text = append(text[:common], suffix...); c.physical == physBytes {
+			return dst
+		case withPrefixes:
+			text = append(text[:common], suffix...)
+		default:
+			text = suffix
+		}
+		if c.physical == physBytes {
 			return stored.AppendText(dst, text)
-		} else if len(text) != c.size {
+		}
+		if len(text) != c.size {
 			r.Fail()
 		}
 		return append(dst, text...)
@@ -186,6 +223,9 @@ func (c *column) passDeltas() deltas {
 	end := d
 	for end.left > 0 && !end.Bad {
 		end.next()
+		rest := min(end.inMini, end.left) // a miniblock of width 0 has any number of them in no byte
+		end.inMini -= rest
+		end.left -= rest
 	}
 	c.data = end.Reader
 	return d

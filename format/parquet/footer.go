@@ -71,8 +71,8 @@ func (c *chunk) start() int64 {
 	return c.DataAt
 }
 
-// readFooter returns the footer of a file, and where it begins.
-func readFooter(file io.ReaderAt, size int64) (*footer, int64, error) {
+// readFooter returns the footer of a file, and where it begins. It takes at most room bytes.
+func readFooter(file io.ReaderAt, size int64, room int) (*footer, int64, error) {
 	tail := make([]byte, min(size, 64<<10)) // most footers take one request
 	if err := readAt(file, tail, size-int64(len(tail))); err != nil {
 		return nil, 0, err
@@ -94,7 +94,10 @@ func readFooter(file io.ReaderAt, size int64) (*footer, int64, error) {
 		}
 	}
 	var m footer
-	if _, err := decodeThrift(tail[len(tail)-int(length):], &m); err != nil {
+	_, err := decodeThrift(tail[len(tail)-int(length):], &m, (room-int(length))/entryBytes)
+	if errors.Is(err, errEntries) {
+		return nil, 0, errNoRoom("its Parquet footer takes", room)
+	} else if err != nil {
 		return nil, 0, fmt.Errorf("its Parquet footer is damaged: %.200v", err)
 	} else if m.Encryption.Value != nil {
 		return nil, 0, errEncrypted
@@ -102,10 +105,13 @@ func readFooter(file io.ReaderAt, size int64) (*footer, int64, error) {
 	return &m, size - 8 - length, nil
 }
 
-// decodeThrift returns how many bytes v has taken. V refers to them.
-func decodeThrift(b []byte, v any) (int, error) {
-	r := &boundedThrift{thriftReader: new(thrift.CompactProtocol).NewReaderFromBytes(b), size: len(b)}
+// decodeThrift returns how many bytes v has taken. V refers to them. All its lists may have so many structs.
+func decodeThrift(b []byte, v any, structs int) (int, error) {
+	r := &boundedThrift{thriftReader: new(thrift.CompactProtocol).NewReaderFromBytes(b), size: len(b), structs: structs}
 	err := thrift.NewDecoder(r).Decode(v)
+	if r.structs < 0 {
+		err = errEntries
+	}
 	return r.BytesRead(), err
 }
 
@@ -115,9 +121,13 @@ type thriftReader = thrift.Reader
 type boundedThrift struct {
 	thriftReader
 	size, calls int
+	structs     int // that lists may still have: each takes one byte in the file, and many in memory
 }
 
-var errThrift = errors.New("a list is too long, or the nesting too deep")
+var (
+	errThrift  = errors.New("a list is too long, or the nesting too deep")
+	errEntries = errors.New("the lists have too many entries")
+)
 
 // tooDeep looks at the stack now and then, since the decoder tells no depth.
 func (r *boundedThrift) tooDeep() bool {
@@ -137,6 +147,12 @@ func (r *boundedThrift) ReadList() (thrift.List, error) {
 	l, err := r.thriftReader.ReadList()
 	if r.tooDeep() || l.Type == thrift.MAP || l.Type == thrift.SET || int(l.Size) > min(r.size-r.BytesRead(), 1<<17) {
 		return l, errThrift
+	}
+	if l.Type == thrift.STRUCT {
+		r.structs -= max(0, int(l.Size))
+	}
+	if r.structs < 0 {
+		return l, errEntries
 	}
 	return l, err
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/row"
 	"github.com/askback/askback/internal/stored"
@@ -23,7 +24,8 @@ type decoder struct {
 	row  stored.Reader
 	lost reading.Loss
 
-	dated []*node // the leaves of another calendar
+	dated     []*node // the leaves of another calendar
+	allowance sizes.Allowance
 }
 
 // A reader sets a value, which is zero and addressable.
@@ -40,6 +42,7 @@ func (d *decoder) Header(text []byte, atEnd bool) (int, error) {
 		return size, err
 	}
 	d.dated = slices.DeleteFunc(h.root.number(nil, "", 0, 0), func(n *node) bool { return n.calendar == gregorian })
+	h.root.share(&d.allowance)
 	if d.read, err = planReader(h.root, d.of); err != nil {
 		return 0, fmt.Errorf("it cannot be read as %v: %w", d.of.t, err)
 	}
@@ -52,6 +55,7 @@ func (d *decoder) decode(ctx context.Context, record []byte, v reflect.Value) er
 	}
 	d.lost.Tell(ctx)
 	d.row = stored.Reader{B: record}
+	d.allowance = sizes.AllowanceFor(len(record))
 	v.SetZero()
 	err := d.read(&d.row, v)
 	if d.warnOfDates(ctx); err != nil || d.row.Done() {
@@ -101,12 +105,22 @@ func planPresent(n *node, f *field) (reader, error) {
 		return planStruct(n, group)
 	case f.class == isPointer:
 		read, err := planPresent(n, f.parts[0])
-		return func(r *stored.Reader, v reflect.Value) error { return read(r, row.Fill(v)) }, err
+		size := int(f.parts[0].t.Size())
+		return func(r *stored.Reader, v reflect.Value) error {
+			if err := n.spend(size); err != nil {
+				return err
+			}
+			return read(r, row.Fill(v))
+		}, err
 	case f.class == isAny:
 		own := &field{path: f.path, t: n.goType()}
 		_ = own.classify(false, nil) // each of these types fits
 		read, err := planPresent(n, own)
+		size := int(own.t.Size())
 		return func(r *stored.Reader, v reflect.Value) error {
+			if err := n.spend(size); err != nil {
+				return err
+			}
 			x := reflect.New(own.t).Elem()
 			err := read(r, x)
 			v.Set(x)
@@ -118,10 +132,13 @@ func planPresent(n *node, f *field) (reader, error) {
 		return planColumns(n, f)
 	case n.physical == physList && f.class == isList:
 		read, err := planReader(n.fields[0], f.parts[0])
-		empty := reflect.MakeSlice(f.t, 0, 0)
+		empty, size := reflect.MakeSlice(f.t, 0, 0), int(f.t.Elem().Size())
 		return func(r *stored.Reader, v reflect.Value) (err error) {
 			v.Set(empty)
 			for i := 0; err == nil && r.Byte() != 0; i++ {
+				if err := n.spend(size); err != nil {
+					return err
+				}
 				v.Grow(1)
 				v.SetLen(i + 1)
 				err = read(r, v.Index(i))
@@ -197,16 +214,22 @@ func (n *node) match(m *field, all []*field) (int, error) {
 // planColumns reads a group into a map by the names of its fields.
 func planColumns(n *node, f *field) (_ reader, err error) {
 	readers, keys := make([]reader, len(n.fields)), make([]reflect.Value, len(n.fields))
+	seen := map[string]bool{}
 	for i, c := range n.fields {
 		keys[i] = reflect.ValueOf(c.name).Convert(f.t.Key())
 		if readers[i], err = planReader(c, f.parts[1]); err != nil {
 			return nil, err
-		} else if slices.ContainsFunc(n.fields[:i], func(o *node) bool { return o.name == c.name }) {
+		} else if seen[c.name] {
 			return nil, c.errorf("two columns have this name")
 		}
+		seen[c.name] = true
 	}
 	x := reflect.New(f.t.Elem()).Elem()
+	size := sizes.MapBytes(len(keys), int(f.t.Key().Size()+f.t.Elem().Size()))
 	return func(r *stored.Reader, v reflect.Value) (err error) {
+		if err := n.spend(size); err != nil {
+			return err
+		}
 		v.Set(reflect.MakeMapWithSize(f.t, len(keys)))
 		for i := 0; i < len(keys) && err == nil; i++ {
 			x.SetZero()
@@ -222,8 +245,13 @@ func planMap(entry *node, f *field) (reader, error) {
 	readKey, errKey := planReader(entry.fields[0], f.parts[0])
 	readValue, err := planReader(entry.fields[1], f.parts[1])
 	key, x := reflect.New(f.t.Key()).Elem(), reflect.New(f.t.Elem()).Elem()
+	size := int(f.t.Key().Size() + f.t.Elem().Size())
 	return func(r *stored.Reader, v reflect.Value) (err error) {
+		err = entry.spend(sizes.MapBytes(0, size))
 		for v.Set(reflect.MakeMap(f.t)); err == nil && r.Byte() != 0; v.SetMapIndex(key, x) {
+			if err := entry.spend(2 * size); err != nil {
+				return err
+			}
 			key.SetZero()
 			x.SetZero()
 			if err = readKey(r, key); err == nil {

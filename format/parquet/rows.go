@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 
+	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/stored"
 )
 
@@ -80,6 +81,8 @@ type node struct {
 
 	zoneless bool // a timestamp, in a footer
 	doubtful bool // see rebased
+
+	allowance *sizes.Allowance // of the row that is being decoded; all nodes of a decoder share it
 }
 
 // width returns the bytes of each value in the plain encoding; 0 if they differ.

@@ -12,6 +12,8 @@ import (
 	"github.com/askback/askback/internal/stored"
 )
 
+var errLongRow = fmt.Errorf("the row has more than %d bytes", sizes.MaxRecord)
+
 // An unpacker puts the columns of a file together to rows. It reads nothing more once it has an error.
 type unpacker struct {
 	file    io.ReaderAt
@@ -21,7 +23,10 @@ type unpacker struct {
 	groups  []rowGroup // those not begun
 	columns []column   // of the group at hand
 	left    int64      // its rows
-	held    int        // bytes of their pages
+	room    int        // see roomOfFile
+	base    int        // bytes of the footer and the schema
+	held    int        // those, and the buffers of the columns
+	credit  int64      // see countPage
 	row     []byte
 	out     bytes.Buffer
 	err     error
@@ -30,23 +35,28 @@ type unpacker struct {
 // Unpack implements format.Unpacker. It gives all columns, whatever the decoder's type: positions must not depend on that.
 func (*decoder) Unpack(file io.ReaderAt, size int64) (_ io.ReadCloser, err error) {
 	defer contain(&err)
-	m, footer, err := readFooter(file, size)
+	room := roomOfFile()
+	m, footer, err := readFooter(file, size, room)
 	if err != nil {
 		return nil, err
 	}
-	u := &unpacker{file: file, starts: []int64{footer}, groups: m.Groups}
+	u := &unpacker{file: file, starts: []int64{footer}, groups: m.Groups, room: room, credit: mostRoom}
 	if u.root, err = rootOf(m.Schema); err != nil {
 		return nil, err
 	}
-	u.leaves = u.root.number(nil, "", 0, 0)
-	for _, leaf := range u.leaves {
-		leaf.calendar = m.calendarOf(leaf)
+	paths := u.root.pathBytes(0)
+	if paths > maxPaths {
+		return nil, fmt.Errorf("the paths of its columns have more than %d bytes: give them shorter names", maxPaths)
 	}
+	u.leaves = u.root.number(nil, "", 0, 0)
+	m.setCalendars(u.leaves)
+	u.base = int(size-footer) + int(paths) + len(m.Schema)*columnBytes
 	rows := int64(0)
 	for _, g := range u.groups {
 		if rows += g.Rows; g.Rows < 0 || g.Rows > 0 && (len(g.Columns) != len(u.leaves) || len(u.leaves) == 0) {
 			return nil, errors.New("a row group of the Parquet file does not fit its schema, or has no column")
 		}
+		u.base += (1 + len(g.Columns)) * entryBytes
 		for _, c := range g.Columns {
 			if at := c.Chunk.start(); g.Rows > 0 && at < footer {
 				u.starts = append(u.starts, at)
@@ -89,6 +99,7 @@ func (u *unpacker) fill() {
 		if u.assemble(u.root, 0); u.err == nil {
 			u.out.Write(stored.AppendText(u.out.AvailableBuffer(), u.row))
 			u.left--
+			u.credit += plainPerRow * int64(len(u.row))
 		}
 	}
 }
@@ -99,7 +110,7 @@ func (u *unpacker) nextGroup() {
 			c.fail(errors.New("it has more values than its row group has rows"))
 		}
 	}
-	if u.columns, u.held = nil, 0; len(u.groups) == 0 || u.err != nil {
+	if u.columns, u.held = nil, u.base; len(u.groups) == 0 || u.err != nil {
 		u.err = cmp.Or(u.err, io.EOF)
 		return
 	}
@@ -115,6 +126,9 @@ func (u *unpacker) nextGroup() {
 // assemble undoes packer.shred: it appends the next value of a node to the row. The first column below the node says
 // what is there, and the others must agree.
 func (u *unpacker) assemble(n *node, rep int) {
+	if u.err != nil {
+		return
+	}
 	first := &u.columns[n.from]
 	if n.optional {
 		if first.peek() < n.def {
@@ -147,7 +161,7 @@ func (u *unpacker) assemble(n *node, rep int) {
 		}
 	}
 	if len(u.row) > sizes.MaxRecord {
-		first.fail(fmt.Errorf("the row has more than %d bytes", sizes.MaxRecord))
+		first.fail(errLongRow)
 	}
 }
 
