@@ -59,15 +59,21 @@ type onlyID struct {
 	ID int64 `avro:"id"`
 }
 
-// readAll returns the first error of a file, and how many bytes were allocated for it.
-func readAll[T any](t *testing.T, file []byte) (allocated uint64, err error) {
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	d := must.Get(avro.Container[T]("").NewDecoder())
+// firstError reads a file up to its first error.
+func firstError[T any](t *testing.T, f format.Format[T], file []byte) error {
+	d := must.Get(f.NewDecoder())
 	records, err := recordsOf(d.(format.FileDecoder), file)
 	for i := 0; i < len(records) && err == nil; i++ {
 		err = d.Decode(t.Context(), records[i], new(T))
 	}
+	return err
+}
+
+// readAll returns the first error of a file, and how many bytes were allocated for it.
+func readAll[T any](t *testing.T, file []byte) (allocated uint64, err error) {
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	err = firstError(t, avro.Container[T](""), file)
 	runtime.ReadMemStats(&after)
 	return after.TotalAlloc - before.TotalAlloc, err
 }
@@ -180,9 +186,10 @@ func FuzzContainer(f *testing.F) {
 	f.Add(withID(`{"name":"x","type":`+doubling(3)+`,"default":1}`), "deflate", uint8(0), "\x03\x00")
 	f.Add(withID(`{"name":"x","type":{"type":"bytes","logicalType":"decimal","precision":5,"scale":-2}}`),
 		"", uint8(1), "\x02\x02\x01")
+	untyped, typed := avro.Container[any](""), avro.Container[Order]("")
 	f.Fuzz(func(t *testing.T, schema, codec string, count uint8, block string) {
 		file := containerOf(schema, codec, int(count), block)
-		_, _ = readAll[any](t, file)
-		_, _ = readAll[Order](t, file)
+		_ = firstError(t, untyped, file)
+		_ = firstError(t, typed, file)
 	})
 }

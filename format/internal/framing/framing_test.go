@@ -28,3 +28,23 @@ func TestSplit(t *testing.T) {
 		}
 	}
 }
+
+// A record lies within its frame, and more text does not change it.
+func FuzzSplit(f *testing.F) {
+	for _, text := range []string{"\x00", "\x02ab\x01", "\x81\x00a", "\xff\xff\xff\xff\x7f"} {
+		f.Add([]byte(text))
+	}
+	f.Fuzz(func(t *testing.T, text []byte) {
+		var d Delimited
+		size, record, err := d.Split(text, false)
+		if err != nil || size == 0 {
+			return
+		}
+		if size > len(text) || !strings.HasSuffix(string(text[:size]), string(record)) {
+			t.Fatalf("size %d, record %q", size, record)
+		}
+		if n, again, err := d.Split(text[:size], true); n != size || string(again) != string(record) || err != nil {
+			t.Fatalf("alone it has the size %d, not %d: %v", n, size, err)
+		}
+	})
+}

@@ -199,7 +199,7 @@ func (r *reader) apply(ctx context.Context, kind byte, m []byte, sent int64) err
 		}
 	case 'R':
 		var rel pglogrepl.RelationMessage
-		if err := rel.Decode(m); err != nil {
+		if err := decodeRelation(m, &rel); err != nil {
 			return err
 		}
 		r.described, r.identity = rel.RelationID, identityOf(&rel)
@@ -217,6 +217,16 @@ func (r *reader) apply(ctx context.Context, kind byte, m []byte, sent int64) err
 		return r.change(ctx, kind, m, described)
 	}
 	return nil
+}
+
+// decodeRelation contains the panic of pglogrepl at a message that is cut short.
+func decodeRelation(m []byte, into *pglogrepl.RelationMessage) (err error) {
+	defer func() {
+		if recover() != nil {
+			err = errMessage
+		}
+	}()
+	return into.Decode(m)
 }
 
 // bind takes the columns that the next rows of a table have. They may follow a change of the schema.
