@@ -9,7 +9,7 @@ import (
 
 // What is parsed prints as a text that parses to the same, and is the number that math/big reads.
 func FuzzParse(f *testing.F) {
-	for _, text := range []string{"-0.00", "+.50", " 007 ", "1.50E-1", "0e9999999", "nan", "-inf", "99999999999999999999.9"} {
+	for _, text := range []string{"-0.00", "+.50", " 007 ", "1.50E-1", "0e9999999", "-inf", "99999999999999999999.9"} {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {

@@ -316,7 +316,8 @@ func (f *folder) leavesOut(v *folderView, s *sighting) bool { return s.outside |
 // written.
 func (f *folder) ignores(v *folderView, path string) bool {
 	rel, _ := filepath.Rel(v.root, path)
-	return f.excludes(path) || slices.ContainsFunc(strings.Split(strings.ToLower(filepath.ToSlash(rel)), "/"), func(name string) bool {
+	names := strings.Split(strings.ToLower(filepath.ToSlash(rel)), "/")
+	return f.excludes(path) || slices.ContainsFunc(names, func(name string) bool {
 		return strings.HasPrefix(name, ".") || strings.HasPrefix(name, "~$") || strings.HasSuffix(name, "~") || name == "_temporary" ||
 			slices.Contains([]string{".tmp", ".temp", ".part", ".partial", ".filepart", ".crdownload"}, filepath.Ext(name))
 	})
@@ -341,7 +342,8 @@ func (f tidiedFolder) Close() error {
 
 // hold opens a file that is to be taken away, unless it is known to have no writer, and returns its path.
 func (f *folder) hold(s *sighting) string {
-	if _, known := beingWritten(f.fence, s.path); !known && s.file == nil && len(f.taken) < 256 && runtime.GOOS != "windows" { // which removes no open file
+	_, known := beingWritten(f.fence, s.path)
+	if !known && s.file == nil && len(f.taken) < 256 && runtime.GOOS != "windows" { // which removes no open file
 		s.file, _ = f.fence.open(s.path) // letGo takes nil
 		s.since, f.taken = time.Now(), append(f.taken, s)
 	}

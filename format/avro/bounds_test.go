@@ -27,7 +27,8 @@ func prefixed(s string) string { return varint(len(s)) + s }
 // containerOf returns a file of one block.
 func containerOf(schema, codec string, count int, block string) []byte {
 	const sync = "ssssssssssssssss"
-	header := "Obj\x01" + varint(2) + prefixed("avro.schema") + prefixed(schema) + prefixed("avro.codec") + prefixed(codec) + "\x00"
+	header := "Obj\x01" + varint(2) + prefixed("avro.schema") + prefixed(schema) +
+		prefixed("avro.codec") + prefixed(codec) + "\x00"
 	return []byte(header + sync + varint(count) + prefixed(block) + sync)
 }
 
@@ -82,6 +83,7 @@ func TestSmallFilesCostLittle(t *testing.T) {
 	const (
 		read  = "<nil>"
 		large = "its value would take more than"
+		odd   = `{"name":"odd","type":"string","default":null}`
 		x     = `{"name":"x","type":%s}`
 	)
 	columns := numbered(1000, `{"name":"c%d","type":["null","string"],"default":null}`)
@@ -93,7 +95,7 @@ func TestSmallFilesCostLittle(t *testing.T) {
 		asStruct, asMaps string
 	}{
 		"wide":             {withID(columns), nulls, read, read},
-		"one odd default":  {withID(columns, `{"name":"odd","type":"string","default":null}`), nulls + "\x00", read, read},
+		"one odd default":  {withID(columns, odd), nulls + "\x00", read, read},
 		"all defaults odd": {withID(numbered(1000, `{"name":"c%d","type":"string","default":1}`)), nulls, read, read},
 		"empty records":    {withID(fmt.Sprintf(x, doubling(40))), "", read, large},
 		"nested defaults": {
@@ -105,7 +107,7 @@ func TestSmallFilesCostLittle(t *testing.T) {
 			withID(arrays), varint(10_000) + strings.Repeat(varint(4000)+"\x00", 10_000) + "\x00", read, large,
 		},
 		"long decimals": {
-			withID(fmt.Sprintf(x, decimals)), varint(10_000) + strings.Repeat(prefixed("\x01"), 10_000) + "\x00", read, large,
+			withID(fmt.Sprintf(x, decimals)), varint(10_000) + strings.Repeat("\x02\x01", 10_000) + "\x00", read, large,
 		},
 		"too wide": {withID(numbered(20_001, `{"name":"c%d","type":"null"}`)), "", "wider than", "wider than"},
 		"too long": {withID(columns) + strings.Repeat(" ", 2<<20), nulls, "has more than", "has more than"},

@@ -52,7 +52,8 @@ func page(kind meta.PageType, count int, encoding meta.Encoding, data []byte, si
 		h.DictionaryPageHeader = thrift.New(meta.DictionaryPageHeader{NumValues: int32(count)})
 	} else {
 		h.DataPageHeader = thrift.New(meta.DataPageHeader{
-			NumValues: int32(count), Encoding: encoding, DefinitionLevelEncoding: meta.RLE, RepetitionLevelEncoding: meta.RLE,
+			NumValues: int32(count), Encoding: encoding,
+			DefinitionLevelEncoding: meta.RLE, RepetitionLevelEncoding: meta.RLE,
 		})
 	}
 	return append(must.Get(thrift.Marshal(new(thrift.CompactProtocol), &h)), packed...)
@@ -83,14 +84,15 @@ func TestSmallFilesStayWithinTheirRoom(t *testing.T) {
 	for i := range 12 {
 		inTurn = append(inTurn, slices.Concat(bytes.Repeat(small, i), large, bytes.Repeat(small, 11-i)))
 	}
+	number := func(n uint64) []byte { return binary.AppendUvarint(nil, n) }
 	// Each row group is a list of 100,000 empty structs.
-	group := slices.Concat([]byte{0x19, 0xfc}, binary.AppendUvarint(nil, 100_000), make([]byte, 100_000), []byte{0x26, 0, 0})
+	group := slices.Concat([]byte{0x19, 0xfc}, number(100_000), make([]byte, 100_000), []byte{0x26, 0, 0})
 	longNames := withFooter(fileOf(meta.Int64, 1, slices.Repeat([][]byte{small}, 2000)...), func(m *meta.FileMetaData) {
 		m.Schema[0].Name = strings.Repeat("n", 1<<20)
 		m.Schema = slices.Insert(m.Schema, 0, meta.SchemaElement{NumChildren: thrift.New(int32(1))})
 	})
-	// Blocks of 2^30 lengths, all 0, in one miniblock; then a text is missing.
-	lengths := slices.Concat(binary.AppendUvarint(nil, 1<<30), []byte{1}, binary.AppendUvarint(nil, 1<<30), []byte{2, 0, 0})
+	// One miniblock has 2^30 lengths, all 1, and the texts are missing.
+	lengths := slices.Concat(number(1<<30), []byte{1}, number(1<<30), []byte{2, 0, 0})
 	deltas := page(meta.DataPage, 1<<30, meta.DeltaLengthByteArray, lengths, 0)
 	longText := page(meta.DataPage, 1, meta.Plain, binary.LittleEndian.AppendUint32(nil, 100<<20), 101<<20)
 	for name, c := range map[string]struct {

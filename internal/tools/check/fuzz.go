@@ -49,7 +49,8 @@ func fuzzPackage(ctx context.Context, dir string, targets []string, runs string)
 	}
 	for _, name := range targets {
 		began := time.Now()
-		cmd := command(ctx, []string{program, "-test.run=^$", "-test.fuzz=^" + name + "$", "-test.fuzztime=" + runs, "-test.fuzzcachedir=" + work})
+		cmd := command(ctx, []string{program, "-test.run=^$", "-test.fuzz=^" + name + "$", "-test.fuzztime=" + runs,
+			"-test.fuzzcachedir=" + work})
 		cmd.Dir = dir
 		out, err := cmd.CombinedOutput()
 		if err == nil && !bytes.Contains(out, []byte("new interesting")) {

@@ -90,7 +90,8 @@ func copyModule(ctx context.Context, dir string) (env []string, err error) {
 		return nil, fmt.Errorf("go env: %w", err)
 	}
 	// With -mod=mod, go adds the checksums of what the new versions import.
-	all := fmt.Sprintf("GOFLAGS=%s -mod=mod '-modfile=%s'", strings.TrimSpace(string(flags)), filepath.Join(dir, "go.mod"))
+	copied := filepath.Join(dir, "go.mod")
+	all := fmt.Sprintf("GOFLAGS=%s -mod=mod '-modfile=%s'", strings.TrimSpace(string(flags)), copied)
 	return []string{all, "GOTOOLCHAIN=local"}, nil
 }
 
