@@ -8,8 +8,8 @@
 // the same for files that grow, appear and are rotated, and never ends. Lines emits undecoded lines
 // for package stream, and Spout for package topology; both are a Source, and read alike.
 //
-// Watch reads each finished file that is put into a folder. JoinLog joins the lines of logs to entries,
-// such as stack traces.
+// Watch reads each finished file that is put into a folder, and a fence keeps it from following links out of that.
+// JoinLog joins the lines of logs to entries, such as stack traces.
 //
 // A sink writes one line for each value. Sink makes a typed one, and Bolt one of rows.
 //

@@ -50,9 +50,9 @@ func roomOfFile() int {
 func errNoRoom(what string, room int) error {
 	remedy := "write the file with smaller pages or row groups"
 	if room < mostRoom {
-		remedy += "; or give the job more memory, and GOMEMLIMIT too if that is set: 3 GiB allow the most, 1 GiB"
+		remedy = "resume with more memory, up to 3 GiB, and raise GOMEMLIMIT if it is set; or " + remedy
 	}
-	return fmt.Errorf("%s more than %d MiB of memory: %s", what, room>>20, remedy)
+	return fmt.Errorf("%s more than %d MiB of memory (%s)", what, room>>20, remedy)
 }
 
 // reserve returns an empty slice with a capacity of at least n, which is the old one if that has it.
