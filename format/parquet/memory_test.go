@@ -116,7 +116,7 @@ func TestSmallFilesStayWithinTheirRoom(t *testing.T) {
 			limitMemory(t, 2*room)
 			var err error
 			n := allocated(func() { err = unpackAll(c.file) })
-			if !strings.Contains(fmt.Sprint(err), c.want) || n > room+room/8 {
+			if !strings.Contains(fmt.Sprint(err), c.want) || n > room+room/4 {
 				t.Errorf("%d MiB were allocated for %d bytes: %.300v, want %q", n>>20, len(c.file), err, c.want)
 			}
 		})

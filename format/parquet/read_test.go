@@ -166,6 +166,8 @@ connect().execute(f"""COPY (SELECT uuid() AS id, TIMESTAMP_NS '1969-12-31 23:59:
     -1.5::DECIMAL(4,1) AS d, MAP {{DATE '0001-01-01': [NULL, {{'a': 1}}]}} AS m) TO '{sys.argv[2]}/duckdb.parquet'""")
 tables = {}
 for path in glob.glob(sys.argv[1] + "/testdata/*.parquet") + glob.glob(sys.argv[2] + "/*"):
+    if path.rsplit("/", 1)[-1].startswith("alp_"):  # we refuse the encoding ALP
+        continue
     try:
         table = pq.ParquetFile(path).read()
     except (pa.ArrowException, OSError):
