@@ -2,6 +2,7 @@ package auth_test
 
 import (
 	"maps"
+	"strings"
 	"testing"
 	"time"
 
@@ -141,7 +142,10 @@ func redirect(t *testing.T, y *yard, replicas int) {
 		t.Errorf("streams were written or purged: %v, and now %v", before, after)
 	}
 	for len(evil.errors) > 0 {
-		t.Error("a question was denied:", <-evil.errors)
+		// From 2.15.3 on, the server itself refuses a reply to JetStream's API.
+		if err := <-evil.errors; !strings.Contains(err.Error(), `Publish with Reply of "$JS.API.`) {
+			t.Error("a question was denied:", err)
+		}
 	}
 	t.Logf("%d questions, %d orders redirected", asked, redirected)
 }

@@ -11,20 +11,21 @@ import (
 // A release is the major, minor and patch number of a server.
 type release [3]int
 
-// A bypass is a known way around the permissions of a server. The source is https://advisories.nats.io.
+// A bypass is a known way around the permissions of a server.
 type bypass struct {
-	who, advisories string
-	mended          []release // in each line of releases that got the correction, the oldest first
+	how    string
+	mended []release // in each line of releases that got the correction, the oldest first
 }
 
-// bypasses has the gravest first.
+// bypasses has the gravest first. The first is from https://advisories.nats.io. The second is from the server's
+// source, whose isReservedReply now refuses all subjects of JetStream.
 var bypasses = []bypass{
-	{"any user", "2026-12, 2026-15, 2026-17 and 2026-18", []release{{2, 11, 16}, {2, 12, 7}, {2, 14, 0}}},
-	{"a leaf node or a client of MQTT", "2026-20, 2026-21 and 2026-26", []release{{2, 12, 12}, {2, 14, 3}}},
+	{"in several ways (NATS advisories 2026-12, -15, -17 and -18)", []release{{2, 11, 16}, {2, 12, 7}, {2, 14, 0}}},
+	{"by naming JetStream's API as the subject of a reply", []release{{2, 14, 10}, {2, 15, 3}}},
 }
 
 // sound names the releases that have none of the bypasses.
-const sound = "2.12.12 or a later 2.12, or by 2.14.3 or newer"
+const sound = "2.14.10 or a later 2.14, or by 2.15.3 or newer"
 
 // Bypass returns a warning if the server asks for credentials, and its version is known not to enforce all
 // permissions; else nil. Such a server works, so this is no reason to refuse it.
@@ -37,8 +38,8 @@ func Bypass(nc *nats.Conn) error {
 	}
 	for _, b := range bypasses {
 		if b.affects(r) {
-			return fmt.Errorf("%s has version %.40s, in which %s can get around permissions (NATS advisories %s); "+
-				"replace it by %s", Redact(nc.ConnectedUrl()), version, b.who, b.advisories, sound)
+			return fmt.Errorf("%s has version %.40s, in which a user can get around permissions %s; "+
+				"replace it by %s", Redact(nc.ConnectedUrl()), version, b.how, sound)
 		}
 	}
 	return nil

@@ -14,16 +14,16 @@ import (
 )
 
 func TestBypass(t *testing.T) {
-	const user, leaf, none = "any user", "leaf node", "<nil>"
+	const many, reply, none = "several ways", "subject of a reply", "<nil>"
 	warning := func(url string) string {
 		nc := must.Get(nats.Connect(url))
 		defer nc.Close()
 		return fmt.Sprint(natscheck.Bypass(nc))
 	}
 	for version, want := range map[string]string{
-		"2.11.0": user, "2.11.15": user, "v2.12.6": user, "2.12.1-RC.1": user,
-		"2.11.16": leaf, "2.12.7": leaf, "2.12.11": leaf, "2.14.0": leaf, "2.14.2": leaf,
-		"2.12.12": none, "2.14.3": none, "2.15.0": none, "3.0.0": none, "main": none, server.VERSION: none,
+		"2.11.0": many, "2.11.15": many, "v2.12.6": many, "2.12.1-RC.1": many,
+		"2.11.16": reply, "2.12.15": reply, "2.14.0": reply, "2.14.9": reply, "2.15.0": reply, "2.15.2": reply,
+		"2.14.10": none, "2.16.0": none, "3.0.0": none, "main": none, server.VERSION: none,
 	} {
 		if got := warning(natstest.PretendSecured(t, version)); !strings.Contains(got, want) {
 			t.Errorf("version %s: %s, want %s", version, got, want)
