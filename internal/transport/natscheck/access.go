@@ -30,11 +30,14 @@ func Redact(urls string) string {
 func Refusal(urls string, err error) error {
 	var invalid *url.Error
 	var unknown x509.UnknownAuthorityError
+	var refused x509.CertificateInvalidError
 	switch {
 	case errors.As(err, &invalid) && strings.Contains(urls, "@"):
 		return errors.New("the URL is invalid: percent-encode its password, or use a credentials file")
 	case errors.As(err, &unknown):
-		return fmt.Errorf("%w; name the file with the certificate of the server's authority (--ca)", err)
+		return fmt.Errorf("%w; name the file with the present certificate of the server's authority (--ca)", err)
+	case errors.As(err, &refused) && refused.Reason == x509.Expired:
+		return fmt.Errorf("%w; renew the server's certificate, such as by \"askback auth renew DIR\", and send it SIGHUP", err)
 	case errors.Is(err, nats.ErrSecureConnWanted):
 		return fmt.Errorf("%w: the server has no TLS, which tls:// and --ca ask for", err)
 	}
