@@ -14,6 +14,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -294,7 +295,12 @@ func TestAlertsFire(t *testing.T) {
 	}
 	submit("numbers", "16MiB", "--workers", "2", "--", "trickle")
 	u.described(4)
-	p := observe(t, nimbus, other, lasting, lost)
+	keys := filepath.Join(t.TempDir(), "keys")
+	must.Get(execute("auth", "init", keys, "--servers", natstest.FreeAddress(t)))
+	configured := serverCommand()
+	configured.Flags().String("log-level", "", "which serve gives to each command")
+	secured := serve(t, configured, "--config", filepath.Join(keys, "server-1.conf"))
+	p := observe(t, nimbus, other, lasting, lost, secured)
 	p.until("it has scraped all for some time", func() bool {
 		// A busy machine misses scrapes, which have a second here. Alerts rightly
 		// fire then, so the time in which all is well begins anew.
@@ -303,11 +309,18 @@ func TestAlertsFire(t *testing.T) {
 			return false
 		}
 		ready := p.ask("askback_ready == 1")
-		return len(ready) == 4 && !slices.ContainsFunc(ready, func(s sample) bool { return len(s.Values) < 4 })
+		return len(ready) == 5 && !slices.ContainsFunc(ready, func(s sample) bool { return len(s.Values) < 4 })
 	})
 	if fired := p.fired(); fired != nil {
 		t.Errorf("%v fire, and all is well", fired)
 	}
+
+	must.Get(execute("auth", "renew", keys, "--validity", "20h"))
+	must.Do(t, must.Get(os.FindProcess(os.Getpid())).Signal(syscall.SIGHUP))
+	p.fire("AskbackExpiry")
+	must.Do(t, os.Remove(filepath.Join(keys, "server-1.key")))
+	must.Do(t, must.Get(os.FindProcess(os.Getpid())).Signal(syscall.SIGHUP))
+	p.fire("AskbackReloadFailed")
 
 	_, endSchedule := begin(t, ".savepoint: ", append([]string{"savepoint", "numbers", t.TempDir(), "--every", "1s"}, at...)...)
 	must.Do(t, endSchedule())

@@ -141,8 +141,9 @@ func TestSecretKeepsTheWorkersOfAHostThatCannotOpenIt(t *testing.T) {
 	has(map[string][]string{"h1": {"old"}, "h2": {"old"}})
 	h.join("idle", 2) // it needs no key
 	h.pass(time.Second)
-	h.must(h.secret(h.sealedFor("old", "first", "db")))
-	h.ends("")
+	inPlace := h.sealedFor("old", "first", "db")
+	inPlace.NoDrain = true
+	h.must(h.secret(inPlace))
 
 	has(map[string][]string{"h1": {"new"}, "h2": {"new"}})
 	h.refuses(h.secret(h.sealedFor("new", "second", "token")), "no supervisor can open db")
