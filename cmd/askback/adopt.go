@@ -11,9 +11,9 @@ import (
 func adoptCommand() *cobra.Command {
 	o := &oneTopology{
 		use: "adopt NAME", short: "Sign a topology's program in place of a user who leaves",
-		long: `Supervisors start no program whose signer is revoked. Adopt makes you the signer of the topology's program, with
-its arguments, and of the one that a rollback returns to. You need neither the program's file nor its secrets, and no
-worker restarts. It works before and after the revocation.
+		long: `Supervisors start no program whose signer is revoked. Adopt makes you the signer of the topology's
+program, with its arguments, and of the one that a rollback returns to. You need neither the program's file nor its
+secrets, and no worker restarts. It works before and after the revocation.
 
 You vouch for code that somebody else has built. If you do not trust it, upgrade to a build of your own instead.`,
 		example: `  askback adopt wordcount`,

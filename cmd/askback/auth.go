@@ -18,7 +18,8 @@ func authCommand() *cobra.Command {
 		Use: "auth", Short: "Make keys, credentials and certificates for a cluster", GroupID: groupCluster,
 		Args: cobra.NoArgs, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(authInitCommand(), authAddCommand(), authRenewCommand(), authRotateCommand(), authRevokeCommand(), authSecretsCommand())
+	cmd.AddCommand(authInitCommand(), authAddCommand(), authRenewCommand(), authRotateCommand(),
+		authRevokeCommand(), authSecretsCommand())
 	return cmd
 }
 

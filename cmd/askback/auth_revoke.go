@@ -17,9 +17,9 @@ func authRevokeCommand() *cobra.Command {
 	var k keysCluster
 	cmd := &cobra.Command{
 		Use: "revoke DIR NAME", Short: "Revoke the credentials of a person, a supervisor or nimbus",
-		Long: `Revoke makes the servers refuse credentials, and nimbus and supervisors refuse programs that their owner has
-signed. NAME is that of the file without ".creds", or a user's public key. It needs the operator's key in the directory
-offline, and changes the configuration of each server and the file trust.
+		Long: `Revoke makes the servers refuse credentials, and nimbus and supervisors refuse programs that their
+owner has signed. NAME is that of the file without ".creds", or a user's public key. It needs the operator's key in the
+directory offline, and changes the configuration of each server and the file trust.
 
 It then asks the cluster which jobs that user has signed. Keep those with "askback adopt".
 
@@ -55,7 +55,8 @@ func (k *keysCluster) nameRevokedJobs(ctx context.Context, s *session, dir strin
 	err = k.eachJob(ctx, dir, func(_ *client.Client, r *cluster.Record) error {
 		switch name := r.Spec.Name; {
 		case slices.Contains(revoked, r.Artefact.Signer):
-			s.say("job %s has a revoked signer, and stops at the next start of a worker; to keep it: askback adopt %[1]s", name)
+			s.say("job %s has a revoked signer, and stops at the next start of a worker; "+
+				"to keep it: askback adopt %[1]s", name)
 		case r.Previous != nil && slices.Contains(revoked, r.Previous.Artefact.Signer):
 			s.say("job %s runs on, but cannot be rolled back; to allow that: askback adopt %[1]s", name)
 		default:

@@ -16,6 +16,7 @@ import (
 const (
 	toServers     = "copy them to the NATS servers, and send each SIGHUP"
 	toEverybody   = "copy it to every server, nimbus, supervisor and user, and send the servers SIGHUP"
+	toSubmitters  = "copy it to every user who submits"
 	toSupervisors = "copy it to every supervisor"
 )
 
@@ -28,7 +29,7 @@ var afterStep = map[auth.Key]map[auth.Step]string{
 			"if you do not wait, the next step restarts all workers",
 		auth.Retire: toServers,
 	},
-	auth.SecretsKey: {auth.Add: toSupervisors, auth.Use: "copy it to every user who submits", auth.Retire: toSupervisors},
+	auth.SecretsKey: {auth.Add: toSupervisors, auth.Use: toSubmitters, auth.Retire: toSupervisors},
 }
 
 func authRotateCommand() *cobra.Command {
@@ -45,8 +46,10 @@ Each step changes files in DIR, and tells you who needs them. Put them in place 
 supervisors and workers read their files again by themselves; a NATS server does at SIGHUP. A step may be repeated.
 
 "secrets retire" must reach the cluster: it first seals the secrets of all jobs for the new key. No worker restarts.`,
-		Example: "  askback auth rotate keys ca add\n  askback auth rotate keys ca use\n  askback auth rotate keys ca retire",
-		Args:    exactly(3),
+		Example: `  askback auth rotate keys ca add
+  askback auth rotate keys ca use
+  askback auth rotate keys ca retire`,
+		Args: exactly(3),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			s := &session{out: cmd.OutOrStdout(), err: cmd.ErrOrStderr()}
 			return k.rotate(cmd.Context(), s, args[0], auth.Key(args[1]), auth.Step(args[2]))

@@ -17,9 +17,9 @@ func secretCommand() *cobra.Command {
 	var files, remove []string
 	o := &oneTopology{
 		use: "secret NAME", short: "Replace, add or remove secrets of a running topology",
-		long: `Secret changes the secrets that it names, and keeps the others. The program stays. New workers take over with the
-new values, as in an upgrade: if they fail, the job goes on with the old ones. When the command has ended, you can disable
-the old password. A job that has failed tries again.
+		long: `Secret changes the secrets that it names, and keeps the others. The program stays. New workers take over
+with the new values, as in an upgrade: if they fail, the job goes on with the old ones. When the command has ended, you
+can disable the old password. A job that has failed tries again.
 
 If the job's state cannot move, or with --no-drain, its workers restart and recover as after a crash.
 

@@ -33,7 +33,8 @@ func (e Expiry) Soon(now time.Time) bool { return e.At.Sub(now) < ExpiryNotice }
 
 // Notice announces the end, with the remedy.
 func (e Expiry) Notice(now time.Time) string {
-	what, remedy := "the certificate of "+e.Name, `run "askback auth renew DIR", copy the files, and send the server SIGHUP`
+	what := "the certificate of " + e.Name
+	remedy := `run "askback auth renew DIR", copy the files, and send the server SIGHUP`
 	switch e.Kind {
 	case OfAuthority:
 		what, remedy = fmt.Sprintf("the CA %q", e.Name), `begin to replace it with "askback auth rotate DIR ca add"`

@@ -73,8 +73,8 @@ func (d Deploy) CheckSecrets() error {
 		size += len(d.Sealed.Box)
 	}
 	if n := len(k.Names()); n > maxSecrets || size > MaxSealed {
-		return fmt.Errorf("the job would store %d secrets in %d bytes, with those that are replaced: want at most %d in %d; "+
-			"give all of them again to \"askback upgrade\"", n, size, maxSecrets, MaxSealed)
+		return fmt.Errorf("the job would store %d secrets in %d bytes, with those that are replaced: want at "+
+			"most %d in %d; give all of them again to \"askback upgrade\"", n, size, maxSecrets, MaxSealed)
 	}
 	return nil
 }
@@ -119,8 +119,8 @@ func (r *Record) Deploy() Deploy {
 // Secrets returns those that the topology's workers get.
 func (r *Record) Secrets() Kept { return r.Deploy().Secrets() }
 
-// UsesKept reports whether workers get secrets that a nimbus or supervisor without Kept would drop. They must refuse the
-// record.
+// UsesKept reports whether workers get secrets that a nimbus or supervisor without Kept would drop. They must refuse
+// the record.
 func (r *Record) UsesKept() bool {
 	h := r.Handover
 	return r.Kept != nil || r.Next() != nil && r.Next().Kept != nil || h != nil && h.Next != nil && h.Next.Kept != nil

@@ -169,7 +169,8 @@ func (e *Executor) Problem() *health.Problem {
 	case e.current == nil && !e.begunAt.IsZero() && now.Sub(e.begunAt) >= stuck:
 		p.Kind, p.Since, p.Text = s.starting(e.begunAt, now)
 	case log != nil && now.Sub(log.since) >= longStreak:
-		p.Kind, p.Since, p.Text = health.Log, log.since, "cannot write its log: "+status.Marked(log.err, log.err.Error())
+		p.Kind, p.Since = health.Log, log.since
+		p.Text = "cannot write its log: " + status.Marked(log.err, log.err.Error())
 	case s.err != nil && now.Sub(s.since) >= longStreak && (s.outage || s.failures >= manyFailures):
 		p.Since = s.since
 		p.Kind, p.Text = s.problem()

@@ -120,7 +120,8 @@ func (r *run) beginMove(ctx context.Context, life natslog.Life, store string, bl
 	}
 	r.log, r.start = next, &savepoint.Start{Blocks: blocks, Choices: choices, Incarnation: was.Incarnation}
 	r.changes, r.life = changes, lifecycle.StartFromSavepoint(life.Start.Flush)
-	r.tell(slog.LevelInfo, Event{Kind: StateMoves, Source: "state", Err: errors.New("from " + terminal.Line(from) + "\n" + strings.TrimSuffix(changes.String(), "\n"))})
+	text := "from " + terminal.Line(from) + "\n" + strings.TrimSuffix(changes.String(), "\n")
+	r.tell(slog.LevelInfo, Event{Kind: StateMoves, Source: "state", Err: errors.New(text)})
 	return nil
 }
 

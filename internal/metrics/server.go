@@ -34,6 +34,7 @@ var servers = newSet(nil,
 	counter("askback_server_sent_bytes_total", "Bytes sent to them.", func(s *NATSServer) int64 { return s.Sent }),
 	gauge("askback_server_store_bytes", "Size of the server's copies of all streams.", func(s *NATSServer) uint64 { return s.Stored }),
 	gauge("askback_server_store_limit_bytes", "Room for them.", func(s *NATSServer) uint64 { return s.StoreSize }),
-	is("askback_server_reload_failed", "1 if the last SIGHUP has failed, so that revocations and certificates are not in force.",
+	is("askback_server_reload_failed", "1 if the last SIGHUP has failed, so that revocations and certificates "+
+		"are not in force.",
 		func(s *NATSServer) bool { return s.ReloadFailed }),
 )

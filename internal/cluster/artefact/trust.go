@@ -151,8 +151,8 @@ func proven(a cluster.Artefact, name string, trust Trust) error {
 
 // Revoked returns the ErrUntrusted of a topology's program whose signer is revoked.
 func Revoked(a cluster.Artefact, name string) error {
-	return fmt.Errorf("%w: %s as topology %s: its signer's credentials were revoked; \"askback adopt %[3]s\" keeps the job",
-		ErrUntrusted, short(a.SHA256), name)
+	return fmt.Errorf("%w: %s as topology %s: its signer's credentials were revoked; "+
+		"\"askback adopt %[3]s\" keeps the job", ErrUntrusted, short(a.SHA256), name)
 }
 
 // message returns the signed text. Its first line names its purpose, so that it cannot be mistaken for a server's nonce. The

@@ -39,8 +39,8 @@
 // # The caller's duties
 //
 // Keep the files marked offline away from all servers. Give each file to its owner only. Renew certificates before they
-// end; Rotate replaces the keys that hosts have. An Issuer gives workers a limited time: hand them a new JWT before it is over. A service that answers requests
-// must look at the reply subject first: natscluster.ValidReply.
+// end; Rotate replaces the keys that hosts have. An Issuer gives workers a limited time: hand them a new JWT before it
+// is over. A service that answers requests must look at the reply subject first: natscluster.ValidReply.
 //
 // # Limits
 //

@@ -12,8 +12,8 @@ import (
 	"github.com/askback/askback/internal/testkit/must"
 )
 
-// SECURITY.md says who can have a server send JetStream's answer to a subject that they may not publish to. If this test
-// fails for operate or the supervisor, NATS or the permissions have closed that hole: take it off that page.
+// SECURITY.md says who can have a server send JetStream's answer to a subject that they may not publish to. If this
+// test fails for operate or the supervisor, NATS or the permissions have closed that hole: take it off that page.
 func TestWhoCanRedirectAnswers(t *testing.T) {
 	t.Parallel()
 	y := newYard(t, 1)
@@ -36,7 +36,8 @@ func TestWhoCanRedirectAnswers(t *testing.T) {
 	for _, who := range []string{"operate", "supervisor-host-1"} {
 		_, key := redirect(who)
 		m, err := bucket.GetLastMsgForSubject(t.Context(), key)
-		for until := time.Now().Add(timeout); err != nil && time.Now().Before(until); time.Sleep(10 * time.Millisecond) {
+		for until := time.Now().Add(timeout); err != nil && time.Now().Before(until); {
+			time.Sleep(10 * time.Millisecond)
 			m, err = bucket.GetLastMsgForSubject(t.Context(), key)
 		}
 		if err != nil || string(m.Data) != "forged" || !natscluster.FromStream(&nats.Msg{Header: m.Header}) {

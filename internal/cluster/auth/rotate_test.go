@@ -34,7 +34,8 @@ func TestRotationSteps(t *testing.T) {
 			keys    int
 		}{
 			{auth.Use, true, 1}, {auth.Add, false, 2}, {auth.Add, false, 2}, {auth.Retire, true, 2},
-			{auth.Use, false, 2}, {auth.Use, false, 2}, {auth.Add, true, 2}, {auth.Retire, false, 1}, {auth.Retire, false, 1},
+			{auth.Use, false, 2}, {auth.Use, false, 2}, {auth.Add, true, 2}, {auth.Retire, false, 1},
+			{auth.Retire, false, 1},
 		} {
 			_, err := auth.Rotate(dir, key, step.Step)
 			if errors.Is(err, auth.ErrStep) != step.refused || err != nil && !step.refused {

@@ -63,8 +63,8 @@ func editAccounts(dir string, edits map[string]func(*jwt.AccountClaims)) (change
 func editAccount(conf []byte, account string, edit func(*jwt.AccountClaims), operator nkeys.KeyPair) ([]byte, error) {
 	found := setting(account).FindSubmatchIndex(conf)
 	if found == nil {
-		return nil, fmt.Errorf("it has no JWT of account %s: it is not a configuration that \"askback auth init\" has made "+
-			"with these keys", account)
+		return nil, fmt.Errorf("it has no JWT of account %s: it is not a configuration that \"askback auth "+
+			"init\" has made with these keys", account)
 	}
 	from, to := found[2], found[3]
 	claims, err := jwt.DecodeAccountClaims(string(conf[from:to]))
@@ -131,7 +131,8 @@ func Reach(dir string) (natscluster.Connection, error) {
 	defer account.Wipe()
 	login, err := person(natscluster.Subjects(prefix), "offline-keys", cluster.Admin).login(account, 0)
 	return natscluster.Connection{
-		Servers: "tls://" + strings.Join(addresses, ",tls://"), Prefix: prefix, CA: filepath.Join(dir, caFile), Login: login,
+		Servers: "tls://" + strings.Join(addresses, ",tls://"), Prefix: prefix, CA: filepath.Join(dir, caFile),
+		Login: login,
 	}, err
 }
 

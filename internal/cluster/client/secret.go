@@ -26,8 +26,8 @@ func (s *Submission) keepSecrets(d *cluster.Description) {
 	}
 	text := "it keeps its secrets: " + strings.Join(s.kept, ", ") + " (the plan is made with placeholders for them)"
 	if !d.Keeps {
-		text = "warning: nimbus or a supervisor is of an earlier release, so the job loses the secrets that you do not " +
-			"give again: " +
+		text = "warning: nimbus or a supervisor is of an earlier release, so the job loses the secrets that you " +
+			"do not give again: " +
 			strings.Join(s.kept, ", ")
 		s.kept = nil
 	}
@@ -92,12 +92,14 @@ func (c *Client) ChangeSecrets(
 		return nil, err
 	}
 	if r.Handed(q.ID) == nil && (r.Handover == nil || r.Handover.Nonce != q.ID) {
-		doing("its workers restart without a drain; if its output depends on a secret, keep the old value until it runs")
+		doing("its workers restart without a drain; if its output depends on a secret, keep the old value until " +
+			"it runs")
 		return r, c.awaitSecrets(ctx, r)
 	}
 	done, err := c.handed(ctx, r, q.ID, doing)
 	if cluster.CodeOf(err) == cluster.CodeConflict {
-		return nil, fmt.Errorf("%w\nit keeps its old secrets; if the new ones are right, --no-drain restarts it with them", err)
+		return nil, fmt.Errorf("%w\nit keeps its old secrets; if the new ones are right, --no-drain restarts it "+
+			"with them", err)
 	} else if err != nil {
 		return nil, err
 	}
@@ -136,8 +138,8 @@ func (c *Client) Reseal(ctx context.Context, name string, opener *secret.Opener,
 func (c *Client) keeping(ctx context.Context, name string) (*cluster.Description, error) {
 	d, err := c.Describe(ctx, name)
 	if err == nil && !d.Keeps {
-		return nil, cluster.CodeConflict.Errorf("nimbus or a supervisor is of an earlier release: start it with this one, "+
-			"or give the program and its secrets to \"askback upgrade %s\"", name)
+		return nil, cluster.CodeConflict.Errorf("nimbus or a supervisor is of an earlier release: start it with "+
+			"this one, or give the program and its secrets to \"askback upgrade %s\"", name)
 	}
 	return d, err
 }

@@ -76,7 +76,8 @@ func (m *Move) keep(ctx context.Context, r *cluster.Record) error {
 		return nil
 	}
 	// A Spec lists operators, into which steps are fused. Compared with no state at all, each step is added.
-	own, err := SpecOf(ctx, m.s.Path, m.s.Args, cluster.Launch{Secrets: m.s.secretsToDescribe(), State: &savepoint.Manifest{}})
+	launch := cluster.Launch{Secrets: m.s.secretsToDescribe(), State: &savepoint.Manifest{}}
+	own, err := SpecOf(ctx, m.s.Path, m.s.Args, launch)
 	if err != nil {
 		return err
 	}

@@ -69,7 +69,8 @@ type liveIssuer struct{ *reread.File[*auth.Issuer] }
 
 // IssueWorker implements nimbus.Issuer.
 func (l liveIssuer) IssueWorker(
-	key string, slot cluster.WorkerSlot, tasks []msgid.Alias, from cluster.Instance, ttl time.Duration, savepoints ...string,
+	key string, slot cluster.WorkerSlot, tasks []msgid.Alias, from cluster.Instance, ttl time.Duration,
+	savepoints ...string,
 ) (string, error) {
 	return l.Get().IssueWorker(key, slot, tasks, from, ttl, savepoints...)
 }

@@ -87,7 +87,9 @@ func supervisorMetrics(s *supervisor.Supervisor) http.Handler {
 func hostOf(s *supervisor.Supervisor) func() metrics.Host {
 	return func() metrics.Host {
 		h := s.Health()
-		return metrics.Host{Ready: h.Reason == "", Slots: h.Host.Host.Slots, Workers: h.Workers, NATS: h.NATS, Expiries: s.Expiries()}
+		return metrics.Host{
+			Ready: h.Reason == "", Slots: h.Host.Host.Slots, Workers: h.Workers, NATS: h.NATS, Expiries: s.Expiries(),
+		}
 	}
 }
 

@@ -75,7 +75,8 @@ func (c *Connection) Certificates(ctx context.Context, url string, u *User) ([]c
 	chain := state.VerifiedChains[0]
 	ends := []cluster.Expiry{ServerExpiry(chain[0])}
 	for _, above := range chain[1:] {
-		ends = append(ends, cluster.Expiry{Kind: cluster.OfAuthority, Name: above.Subject.CommonName, At: above.NotAfter})
+		name := above.Subject.CommonName
+		ends = append(ends, cluster.Expiry{Kind: cluster.OfAuthority, Name: name, At: above.NotAfter})
 	}
 	return ends, nil
 }

@@ -38,7 +38,8 @@ func (n *Nimbus) watchCertificates(ctx context.Context, nc *nats.Conn, user *nat
 		for _, url := range urls {
 			ends, err := n.cfg.Connection.Certificates(ctx, url, user)
 			if err != nil { // others report a server that is down
-				n.log.Debug("the certificate of a NATS server is not checked", zap.String("server", url), zap.Error(err))
+				n.log.Debug("the certificate of a NATS server is not checked", zap.String("server", url),
+					zap.Error(err))
 			}
 			if len(ends) > 0 {
 				n.expiries.noteServer(url, ends)

@@ -47,7 +47,8 @@ func (t *term) signedAgain(who sender, a cluster.Artefact, d cluster.Deploy) err
 func (t *term) signedBy(who sender, a cluster.Artefact, s artefact.Statement) error {
 	trust := t.cfg.Trust
 	if !trust.Open() && a.Signer != who.key() {
-		return t.denied(who.name(), fmt.Sprintf("%s changes %.80s with the signature of %.80q", who.name(), s.Name, a.Signer))
+		text := fmt.Sprintf("%s changes %.80s with the signature of %.80q", who.name(), s.Name, a.Signer)
+		return t.denied(who.name(), text)
 	}
 	trust.Now = time.Now()
 	if err := artefact.Verify(a, s, trust); err != nil {

@@ -58,9 +58,9 @@ func (o *Opener) GoString() string { return o.String() }
 func (o *Opener) Open(s *cluster.Sealed, use Use) (map[string][]byte, error) {
 	var c content
 	if json.Unmarshal(o.unseal(s), &c) != nil {
-		return nil, fmt.Errorf("%w: secrets.seed has no key for the secrets of %s: that file is outdated, or they were "+
-			"sealed with a retired or another cluster's secrets.pub; copy the present file and run \"askback activate %[2]s\", "+
-			"or give them again with \"askback secret\"", ErrSealed, use.Topology)
+		return nil, fmt.Errorf("%w: secrets.seed has no key for the secrets of %s: that file is outdated, "+
+			"or they were sealed with a retired or another cluster's secrets.pub; copy the present file and run "+
+			"\"askback activate %[2]s\", or give them again with \"askback secret\"", ErrSealed, use.Topology)
 	}
 	if !c.Use.is(&use) {
 		return nil, fmt.Errorf("%w: the secrets of %s were sealed for another topology, program or arguments",

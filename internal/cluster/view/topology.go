@@ -147,7 +147,9 @@ func ofRecord(r *cluster.Record, lost []cluster.LostTuples, known bool) *Topolog
 	v := &Topology{
 		Name: r.Spec.Name, Instance: r.Instance, Status: r.Status, StatusChangedAt: r.Since, Reason: r.Reason, Failure: ofFailure(r.Failure),
 		SubmittedAt: r.Submitted, SubmittedBy: r.By, KillAt: r.KillAt, Plan: PlanID(r.Plan()), Strategy: r.Spec.Strategy, Durability: r.Durability,
-		Program: Program{SHA256: r.Artefact.SHA256, SizeBytes: r.Artefact.Size, Args: r.Args, Secrets: r.Secrets().Names()},
+		Program: Program{
+			SHA256: r.Artefact.SHA256, SizeBytes: r.Artefact.Size, Args: r.Args, Secrets: r.Secrets().Names(),
+		},
 		Workers: r.Workers, Tags: r.Tags, Shortage: r.Shortage, Operators: each(r.Spec.Operators, ofOperator), Edges: []Edge{}, Placement: []Placement{},
 	}
 	if known {

@@ -61,7 +61,9 @@ func (w *worker) lendJournal(ctx context.Context, c jetstream.StreamConfig) (*lo
 		return nil, err
 	}
 	j := &localrun.Journal{Conn: nc, Stream: last.Stream, Subjects: last.Subjects} // before a renewal writes last
-	stop := routine.Start(context.Background(), func(ctx context.Context) { w.renew(ctx, user, nc.IsReconnecting, ask) })
+	stop := routine.Start(context.Background(), func(ctx context.Context) {
+		w.renew(ctx, user, nc.IsReconnecting, ask)
+	})
 	j.Close = func() { stop(); natscheck.Close(nc) }
 	return j, nil
 }

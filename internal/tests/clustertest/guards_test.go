@@ -56,7 +56,8 @@ func startSmall(t testing.TB) *fixture {
 
 // metric returns the value of a series of the process on a host; 0 if it has none.
 func (f *fixture) metric(h *netlab.Host, series string) float64 {
-	const get = `exec 3<>/dev/tcp/127.0.0.1/8080 && printf 'GET /metrics HTTP/1.0\r\nHost: 127.0.0.1\r\n\r\n' >&3 && cat <&3`
+	const get = `exec 3<>/dev/tcp/127.0.0.1/8080 &&
+		printf 'GET /metrics HTTP/1.0\r\nHost: 127.0.0.1\r\n\r\n' >&3 && cat <&3`
 	page := must.Get(h.Run(f.t.Context(), "timeout", "30", "bash", "-c", get))
 	found := regexp.MustCompile(`(?m)^` + regexp.QuoteMeta(series) + ` (\S+)$`).FindSubmatch(page)
 	if found == nil {
@@ -117,7 +118,8 @@ func (f *fixture) adopted() {
 		f.t.Errorf("revoke does not name the job: %s", said)
 	}
 	// The server has not reloaded yet.
-	if _, err := f.askback("user-leaver", "deactivate", r.name); err == nil || !strings.Contains(err.Error(), "revoked") {
+	_, err := f.askback("user-leaver", "deactivate", r.name)
+	if err == nil || !strings.Contains(err.Error(), "revoked") {
 		f.t.Errorf("a revoked user's request: %v", err)
 	}
 	f.distribute()
@@ -125,7 +127,8 @@ func (f *fixture) adopted() {
 		return slices.ContainsFunc(d.Problems, func(p view.Problem) bool { return p.Kind == health.Keys })
 	}
 	r.until("the job is warned of", warned)
-	if _, err := f.askback("operate", "rollback", r.name); err == nil || !strings.Contains(err.Error(), "askback adopt") {
+	_, err = f.askback("operate", "rollback", r.name)
+	if err == nil || !strings.Contains(err.Error(), "askback adopt") {
 		f.t.Errorf("a rollback to a revoked signer's program: %v", err)
 	}
 	r.kill(r.worker())
@@ -197,7 +200,8 @@ func (f *fixture) revokedAfterFullDisk() {
 	server := f.nats[0]
 	r := f.submitWithSecrets("operate", "full", 1, "db=a", "token=b")
 	limit := func(bytes uint64) {
-		must.Do(f.t, unix.Prlimit(server.PID(), unix.RLIMIT_FSIZE, &unix.Rlimit{Cur: bytes, Max: unix.RLIM_INFINITY}, nil))
+		most := &unix.Rlimit{Cur: bytes, Max: unix.RLIM_INFINITY}
+		must.Do(f.t, unix.Prlimit(server.PID(), unix.RLIMIT_FSIZE, most, nil))
 	}
 	logged := func(text string) {
 		f.eventually(60*time.Second, "the server logs: "+text, func() bool {

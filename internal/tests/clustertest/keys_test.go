@@ -101,7 +101,8 @@ func (f *fixture) shell(line string) string {
 	ctx, cancel := context.WithTimeout(f.t.Context(), 3*time.Minute)
 	defer cancel()
 	out, err := f.op.Run(ctx, "env", "-C", f.dir, "PATH="+f.programs+":"+os.Getenv("PATH"), "ASKBACK_TIMEOUT=60s",
-		"ASKBACK_SERVER="+f.servers, "ASKBACK_CA=keys/ca.pem", "ASKBACK_CREDS=keys/operate.creds", "bash", "-c", line+" 2>&1")
+		"ASKBACK_SERVER="+f.servers, "ASKBACK_CA=keys/ca.pem", "ASKBACK_CREDS=keys/operate.creds", "bash",
+		"-c", line+" 2>&1")
 	if err != nil {
 		f.t.Fatalf("%s: %v\n%s", line, err, out)
 	}
@@ -168,7 +169,9 @@ func (f *fixture) submitWithSecrets(as, name string, workers int, secrets ...str
 		[]string{"--", "-shows", f.shared(name + ".shows"), "-out", r.out, "-gate", r.gate, r.text.pattern()},
 	)...))
 	r.until("words are counted", func(d view.Description) bool {
-		return slices.ContainsFunc(d.Tasks, func(t view.Task) bool { return t.Task.Operator == "count" && t.Consumed > 0 })
+		return slices.ContainsFunc(d.Tasks, func(t view.Task) bool {
+			return t.Task.Operator == "count" && t.Consumed > 0
+		})
 	})
 	return r
 }

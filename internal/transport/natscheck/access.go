@@ -37,7 +37,8 @@ func Refusal(urls string, err error) error {
 	case errors.As(err, &unknown):
 		return fmt.Errorf("%w; name the file with the present certificate of the server's authority (--ca)", err)
 	case errors.As(err, &refused) && refused.Reason == x509.Expired:
-		return fmt.Errorf("%w; renew the server's certificate, such as by \"askback auth renew DIR\", and send it SIGHUP", err)
+		return fmt.Errorf("%w; renew the server's certificate, such as by \"askback auth renew DIR\", and send "+
+			"it SIGHUP", err)
 	case errors.Is(err, nats.ErrSecureConnWanted):
 		return fmt.Errorf("%w: the server has no TLS, which tls:// and --ca ask for", err)
 	}

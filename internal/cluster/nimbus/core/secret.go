@@ -34,8 +34,8 @@ func (c *Core) Secret(now time.Time, q *cluster.SecretRequest) (*Write, *cluster
 	case !c.ready(now):
 		return nil, nil, awaitsHosts()
 	case q.ID != q.Of && c.revoked(r.Artefact):
-		return nil, nil, cluster.CodeConflict.Errorf("the user who signed the program of %s is revoked, so its workers "+
-			"could not restart: run \"askback adopt %[1]s\" first, or upgrade it", q.Name)
+		return nil, nil, cluster.CodeConflict.Errorf("the user who signed the program of %s is revoked, so its "+
+			"workers could not restart: run \"askback adopt %[1]s\" first, or upgrade it", q.Name)
 	}
 	if why := cmp.Or(c.hostWithoutKept(), c.lacksKey(has, r.Tags), c.hostWithoutAnyKey(r, given)); why != "" {
 		return nil, nil, cluster.CodeConflict.Errorf("the secrets of %s stay as they are: %s", q.Name, why)

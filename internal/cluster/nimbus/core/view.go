@@ -85,7 +85,8 @@ func (c *Core) problems(now time.Time, t *topology) []health.Problem {
 	// Warnings come last, so that they hide nothing which stops a task.
 	causes := health.Causes(all)
 	warnings := without(causes, func(p health.Problem) bool { return p.Hinders() })
-	causes = slices.Concat(without(causes, func(p health.Problem) bool { return !p.Hinders() }), c.keyProblems(t.record), warnings)
+	causes = without(causes, func(p health.Problem) bool { return !p.Hinders() })
+	causes = slices.Concat(causes, c.keyProblems(t.record), warnings)
 	return causes[:min(len(causes), cluster.MaxProblems)]
 }
 

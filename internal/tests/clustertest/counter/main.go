@@ -36,7 +36,8 @@ var (
 	gate  = flag.String("gate", "", "directory of the links that end the input")
 	rate  = flag.Float64("rate", 1000, "lines a second")
 	step  = flag.String("step", "", `one more step before the split: "pass", or "panic"`)
-	shows = flag.String("shows", "", "directory in which each worker writes its secrets db and token, under its process id")
+	shows = flag.String("shows", "", "directory in which each worker writes its secrets db and token, under its "+
+		"process id")
 	tasks = flag.Int("parallel", 2, "tasks of the split, and of the count")
 )
 
@@ -74,7 +75,8 @@ func show() {
 	db, err := askback.Secret("db")
 	if err == nil {
 		token, _ := askback.Secret("token")
-		err = os.WriteFile(filepath.Join(*shows, strconv.Itoa(os.Getpid())), fmt.Appendf(nil, "%s %s", db, token), 0o644)
+		path := filepath.Join(*shows, strconv.Itoa(os.Getpid()))
+		err = os.WriteFile(path, fmt.Appendf(nil, "%s %s", db, token), 0o644)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "counter:", err)
