@@ -2,6 +2,7 @@ package parquet
 
 import (
 	"fmt"
+	"math"
 
 	"github.com/askback/askback/internal/base/capacity"
 	"github.com/askback/askback/internal/base/sizes"
@@ -12,7 +13,10 @@ import (
 // The bytes that one file may hold: its footer, and a page and the dictionary of each column.
 const (
 	leastRoom = 128 << 20
-	mostRoom  = 1 << 30
+	// A file gets at most baseRoom bytes, and roomPerStored for each of its own. So no small file takes much, and a
+	// table of some hundred columns is still read: as pyarrow writes them, each takes up to 5 MiB.
+	baseRoom      = 1 << 30
+	roomPerStored = 16
 )
 
 // What the structs of a file take, in bytes, rounded up.
@@ -21,7 +25,7 @@ const (
 	columnBytes = 1024 // a column: its schema and its reader
 )
 
-// Pages may unpack to mostRoom bytes, and so many more for each byte of the file and of the rows. A page can hold
+// Pages may unpack to baseRoom bytes, and so many more for each byte of the file and of the rows. A page can hold
 // any amount that no row uses, and would cost time without end.
 const (
 	plainPerStored = 1000 // about the most that gzip achieves
@@ -31,26 +35,32 @@ const (
 // maxPaths bounds the paths of all columns together, in bytes. Each repeats the names of its groups.
 const maxPaths = 32 << 20
 
-// roomOfFile follows the memory of the process, since honest files have large pages too: those of DuckDB reach 100 MB.
+// roomOfFile returns the bytes that a file of some size may hold.
+func roomOfFile(size int64) int {
+	return int(min(shareOfMemory(), baseRoom+roomPerStored*min(size, 1<<40), math.MaxInt))
+}
+
+// shareOfMemory follows the process, since honest files have large pages too: those of DuckDB reach 100 MB.
 // It is half of Go's memory limit. Without one the collector lets the heap double, so it is a third of what there is.
-func roomOfFile() int {
+func shareOfMemory() int64 {
 	if _, limit := capacity.Heap(); limit > 0 {
-		return int(min(max(limit/2, leastRoom), mostRoom))
+		return max(limit/2, leastRoom)
 	}
-	room := int64(mostRoom)
-	for _, memory := range []int64{capacity.Memory(), capacity.Data()} {
-		if memory > 0 {
-			room = min(room, memory/3)
-		}
+	share := int64(baseRoom) // where the memory is not known
+	if memory := capacity.Memory(); memory > 0 {
+		share = memory / 3
 	}
-	return int(max(room, leastRoom))
+	if data := capacity.Data(); data > 0 {
+		share = min(share, data/3)
+	}
+	return max(share, leastRoom)
 }
 
 // errNoRoom returns the error of a file in which something needs more than room bytes.
 func errNoRoom(what string, room int) error {
 	remedy := "write the file with smaller pages or row groups"
-	if room < mostRoom {
-		remedy = "resume with more memory, up to 3 GiB, and raise GOMEMLIMIT if it is set; or " + remedy
+	if int64(room) >= shareOfMemory() {
+		remedy = "resume with more memory, and raise GOMEMLIMIT if it is set; or " + remedy
 	}
 	return fmt.Errorf("%s more than %d MiB of memory (%s)", what, room>>20, remedy)
 }

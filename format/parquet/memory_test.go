@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"runtime"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -131,6 +133,23 @@ func TestRoomFollowsTheMemoryLimit(t *testing.T) {
 	}
 	limitMemory(t, 512<<20)
 	must.Do(t, unpackAll(file))
+}
+
+// A wide table needs more than any small file gets.
+func TestRoomFollowsTheSizeOfTheFile(t *testing.T) {
+	suite.System(t)    // it takes over 1 GiB
+	const columns = 66 // of 16 MiB each
+	large := page(meta.DataPage, 1, meta.Plain, nil, 16<<20)
+	limitMemory(t, 8<<30)
+	err := unpackAll(fileOf(meta.Int64, 1, slices.Repeat([][]byte{large}, columns)...))
+	if text := fmt.Sprint(err); !strings.Contains(text, "MiB of memory") || strings.Contains(text, "GOMEMLIMIT") {
+		t.Errorf("a small file: %v, want it refused whatever the memory", err)
+	}
+	runtime.GC()
+	noise := make([]byte, 128<<10)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(noise) // it never fails
+	large = page(meta.DataPage, 1, meta.Plain, noise, 16<<20)
+	must.Do(t, unpackAll(fileOf(meta.Int64, 1, slices.Repeat([][]byte{large}, columns)...)))
 }
 
 // Each element takes two bytes in the row, and a map in the value.

@@ -35,12 +35,12 @@ type unpacker struct {
 // Unpack implements format.Unpacker. It gives all columns, whatever the decoder's type: positions must not depend on that.
 func (*decoder) Unpack(file io.ReaderAt, size int64) (_ io.ReadCloser, err error) {
 	defer contain(&err)
-	room := roomOfFile()
+	room := roomOfFile(size)
 	m, footer, err := readFooter(file, size, room)
 	if err != nil {
 		return nil, err
 	}
-	u := &unpacker{file: file, starts: []int64{footer}, groups: m.Groups, room: room, credit: mostRoom}
+	u := &unpacker{file: file, starts: []int64{footer}, groups: m.Groups, room: room, credit: baseRoom}
 	if u.root, err = rootOf(m.Schema); err != nil {
 		return nil, err
 	}

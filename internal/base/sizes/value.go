@@ -8,7 +8,8 @@ const MaxValue = 256 << 20
 
 // ErrLargeValue occurs for a record whose value would exceed its Allowance.
 var ErrLargeValue = fmt.Errorf("its value would take more than %d MiB of memory, or more than 4 MiB and "+
-	"1,024 times its own size: read it into a struct without this field, or write smaller records", MaxValue>>20)
+	"1,024 times its own size: read it into structs instead of maps or any, leave this field out, "+
+	"or write smaller records", MaxValue>>20)
 
 // An Allowance is the bytes that the lists, maps and pointers of a value may still take.
 type Allowance int
