@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/view"
 	"github.com/askback/askback/internal/jobdir"
 )
@@ -64,6 +65,10 @@ func scrubTopology(ctx context.Context, s *session, name string) error {
 	done, err := s.Scrub(ctx, name, s.doing)
 	if err != nil {
 		return err
+	}
+	if done.Parked != "" {
+		return cluster.CodeConflict.Errorf("%s is scrubbed, but for the tuples that wait for a step in trouble: "+
+			"ask again when \"askback list\" shows no problem", name)
 	}
 	return s.print(view.OfRecord(done.Record), func() {
 		s.say("%s goes on with only its present state%s; its earlier files are being deleted", name, after(done.Pause))

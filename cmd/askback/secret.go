@@ -18,8 +18,9 @@ func secretCommand() *cobra.Command {
 	o := &oneTopology{
 		use: "secret NAME", short: "Replace, add or remove secrets of a running topology",
 		long: `Secret changes the secrets that it names, and keeps the others. The program stays. New workers take over
-with the new values, as in an upgrade: if they fail, the job goes on with the old ones. When the command has ended, you
-can disable the old password. A job that has failed tries again.
+with the new values, as in an upgrade: if they cannot start, the job goes on with the old ones. A source may find a
+password wrong only afterwards, so disable the old one once "askback list" shows that the job works. A job that has
+failed tries again.
 
 If the job's state cannot move, or with --no-drain, its workers restart and recover as after a crash.
 

@@ -93,7 +93,7 @@ func (d delivery) outsideError() error {
 		return io.EOF
 	}
 	err := fmt.Errorf("%s was read up to line %d, and %w", d.path, d.at.Line, errOutside)
-	const remedy = "declare FollowLinks if you trust all who write to the folder; or remove the link, " +
-		"and go on without its other records with SkipLost"
+	const remedy = "declare FollowLinks if it leads to that file, and you trust all who write to the folder; " +
+		"or remove the link, and go on without its other records with SkipLost"
 	return bolt.Permanent(failure.WithRemedy(err, remedy))
 }

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/askback/askback/internal/base/withhold"
 )
 
 // Compare returns what becomes of the state that was, if a program begins from it. The changes are sorted by step.
@@ -132,10 +134,15 @@ func (c *comparison) uncombined(old *Step) {
 		"or give these values up with --drop-state %s", old.Name)
 }
 
+// unprepared words why a step cannot be prepared. The error is the user's own.
+func unprepared(err error) string {
+	return "it cannot be prepared: " + withhold.Passwords(strings.TrimSpace(err.Error()))
+}
+
 func (c *comparison) added(s *Declared) {
 	switch {
 	case s.Err != nil:
-		c.note(s.Name, Refused, "it cannot be prepared: %v", s.Err)
+		c.note(s.Name, Refused, "%s", unprepared(s.Err))
 	case s.combines():
 		if c.matched[s.owner()] && c.was.Step(c.Was(s.owner())) != nil {
 			c.note(s.owner(), Added, "Combine")

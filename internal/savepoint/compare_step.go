@@ -103,7 +103,7 @@ func keysOf(s *Declared, table string) string {
 func obstacle(old *Step, s *Declared) string {
 	switch {
 	case s.Err != nil:
-		return fmt.Sprintf("it cannot be prepared: %v", s.Err)
+		return unprepared(s.Err)
 	case !old.holdsValues():
 		return ""
 	}

@@ -10,7 +10,8 @@ import (
 var (
 	asSetting = regexp.MustCompile(`(?i)((?:--secret-(?:file|env)[ =]\S*)?password\s*=\s*)` +
 		`(?:'(?:[^'\\]|\\.)*'?|(?:\\.|\S)+)`)
-	inURL      = regexp.MustCompile(`(://[^\s/:]*:)[^\s/]+@`)
+	// A password may have a slash, unless only digits precede that: they are a port.
+	inURL      = regexp.MustCompile(`(://[^\s/:\[]*:)(?:[^\s/]+|[^\s/]*[^\s/\d][^\s/]*/[^\s"]*)@`)
 	jsonString = regexp.MustCompile(`"` + rest + `"`)
 )
 

@@ -20,7 +20,7 @@ type Trust struct {
 	// people. Nimbus's signing key is not among them: it issues workers only.
 	Accounts []string
 	// Revoked returns the public keys of the users who count no more, as they are now; nil: there are none.
-	Revoked func() []string
+	Revoked func() []string `json:"-"`
 	// Now, when it is not zero, is when the signer's permission must hold. Nimbus sets it when a topology is submitted;
 	// supervisors leave it zero, since a program keeps running after its user's permission has expired.
 	Now time.Time

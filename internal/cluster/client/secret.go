@@ -12,6 +12,7 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/artefact"
 	"github.com/askback/askback/internal/cluster/secret"
+	"github.com/askback/askback/internal/status/health"
 )
 
 // placeholder stands for each secret that the job keeps, while the next program describes its topology on the user's
@@ -103,7 +104,46 @@ func (c *Client) ChangeSecrets(
 	} else if err != nil {
 		return nil, err
 	}
-	return done.Record, nil
+	return done.Record, c.watchForProblems(ctx, d)
+}
+
+// problemsShow is how long new workers are watched. An outage is a problem after a second.
+const problemsShow = 3 * time.Second
+
+// watchForProblems returns an error if a topology that was well gets into trouble with its new secrets. Probation does
+// not show that of a source, or of a sink that has nothing to write yet.
+func (c *Client) watchForProblems(ctx context.Context, before *cluster.Description) error {
+	if troubleOf(before) != "" {
+		return nil
+	}
+	name := before.Record.Spec.Name
+	for until := time.Now().Add(problemsShow); time.Now().Before(until); {
+		if err := retry.Sleep(ctx, cluster.HeartbeatEvery); err != nil {
+			return err
+		}
+		d, err := c.Describe(ctx, name)
+		if err != nil {
+			return fmt.Errorf("%s has the new secrets, and it is unknown whether they work: %w", name, err)
+		}
+		if trouble := troubleOf(d); trouble != "" {
+			return fmt.Errorf("%s has the new secrets, and is in trouble since: %s\n"+
+				"nothing is lost: if a value is wrong, give the right one or the old one", name, trouble)
+		}
+	}
+	return nil
+}
+
+// troubleOf returns why a topology has failed, or waits for a system outside; "" if it does not.
+func troubleOf(d *cluster.Description) string {
+	if d.Record.Status == cluster.Failed {
+		return d.Record.Reason
+	}
+	for _, p := range d.Problems {
+		if p.Kind == health.Outage || p.Kind == health.Restarts {
+			return p.Text
+		}
+	}
+	return ""
 }
 
 // Reseal seals the secrets of a topology for a public key, unless they are. It reports whether it did. No worker

@@ -71,7 +71,7 @@ type Config struct {
 	// are not started here.
 	SecretsKey string
 	// Expiries returns the ends of its own files; nil: it has none.
-	Expiries func() []cluster.Expiry
+	Expiries func() []cluster.Expiry `json:"-"`
 	// MaxLog is how long a worker's output becomes before it is rotated, in bytes; default 10 MiB.
 	MaxLog int64
 	// LogFiles is how many rotated files of a worker are kept; default 4.

@@ -178,6 +178,16 @@ func (f *fixture) rotated() {
 		f.t.Error("a secret that the program needs was removed")
 	}
 	r.usesNow("db2 ")
+	give := func(value string) error {
+		_, err := f.askback("operate", append([]string{"secret", r.name}, f.secretFlags("db="+value)...)...)
+		return err
+	}
+	f.eventually(60*time.Second, "the command tells of a password that the source finds wrong", func() bool {
+		err := give("wrong") // on a busy machine that can show too late
+		must.Do(f.t, give("right"))
+		return err != nil && strings.Contains(err.Error(), "the password is wrong")
+	})
+	r.usesNow("right ")
 	r.harmAll()
 	r.settle()
 }

@@ -52,3 +52,18 @@ func (c *Core) hostWithoutScrubs() string {
 	}
 	return ""
 }
+
+// scrubbed reports whether a store was written before a scrub of a record, which may be nil. The leader of that scrub
+// may not have lived to delete it. The store of a savepoint is still the client's to read.
+func scrubbed(r *cluster.Record, id string, written time.Time) (since bool) {
+	if r == nil {
+		return false
+	}
+	for _, h := range r.Handovers {
+		if h.Kind == cluster.ForSavepoint && h.ID == id {
+			return false
+		}
+		since = since || h.Kind == cluster.ForScrub && h.Failed == "" && written.Before(h.At)
+	}
+	return since
+}

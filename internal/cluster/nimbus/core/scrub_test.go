@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/cluster/nimbus/core"
 	"github.com/askback/askback/internal/lifecycle"
 )
 
@@ -40,5 +41,26 @@ func TestScrub(t *testing.T) {
 	h.pass(11 * time.Second)
 	if over := h.core.DeletableLogs(); !slices.Contains(over, h.first.Instance) || r.Previous != nil {
 		t.Errorf("the logs to delete are %v, and a rollback returns to %+v", over, r.Previous)
+	}
+}
+
+// The leader of a scrub may end before it has deleted the earlier restore point.
+func TestNextLeaderEndsAScrub(t *testing.T) {
+	q := program("a", 1)
+	q.Spec.Versions[0].Format = 8
+	h := newHanding(t, q, "a", "b")
+	h.must(h.save("backup", false))
+	read := h.ends("").ID
+	before := h.now
+	h.must(h.scrub("scrub"))
+	h.ends("")
+	h.lead()
+	h.pass(time.Second)
+	for id, written := range map[string]time.Time{"point": before, read: before, "upload": h.now} {
+		h.core.StoreFound(h.now, core.Store{Topology: "job", ID: id}, written)
+	}
+	ids := h.deletable()
+	if !slices.Contains(ids, "point") || slices.Contains(ids, read) || slices.Contains(ids, "upload") {
+		t.Errorf("the stores to delete are %v", ids)
 	}
 }

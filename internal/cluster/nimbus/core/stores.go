@@ -81,7 +81,8 @@ func (c *Core) retireStores(was, is *cluster.Record) {
 
 // StoreFound notes a store that exists, and when it was written last.
 func (c *Core) StoreFound(now time.Time, s Store, written time.Time) {
-	if now.Sub(written) >= KeepStores && !c.NeedsStore(s) {
+	over := now.Sub(written) >= KeepStores || scrubbed(c.Record(s.Topology), s.ID, written)
+	if over && !c.NeedsStore(s) {
 		c.spent[s] = true
 	}
 }

@@ -70,9 +70,13 @@ func main() {
 	os.Exit(2)
 }
 
+// refused is set if the source is to stand for one whose password is wrong.
+var refused bool
+
 // show writes down the secrets of this process. It needs db to build its topology.
 func show() {
 	db, err := askback.Secret("db")
+	refused = string(db) == "wrong"
 	if err == nil {
 		token, _ := askback.Secret("token")
 		path := filepath.Join(*shows, strconv.Itoa(os.Getpid()))
@@ -113,6 +117,9 @@ func (r *reader) Open(ctx bolt.Context) error {
 }
 
 func (r *reader) Next(ctx context.Context, out func(files.Line)) error {
+	if refused {
+		return bolt.Outage(errors.New("the password is wrong"))
+	}
 	now := time.Now()
 	if now.Before(r.due) && !r.hurry {
 		reading.TaskOf(ctx).Rest(r.due.Sub(now), true)
