@@ -2,6 +2,7 @@ package natscluster
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -141,6 +142,7 @@ func TestReplicas(t *testing.T) {
 	}
 	write()
 	agree()
+	settled(t, js) // the servers add replicas in the background
 	for round, i := range []int{c.Leader("KV_" + prefix.Bucket()), 0, 1, 2} {
 		if round%2 == 0 {
 			c.Wipe(i)
@@ -186,7 +188,7 @@ func settled(t *testing.T, js jetstream.JetStream) {
 					current++
 				}
 			}
-			if current == 2 {
+			if current == 2 && !growing(js) {
 				return
 			}
 		}
@@ -194,6 +196,13 @@ func settled(t *testing.T, js jetstream.JetStream) {
 			suite.OutOfTime(t, "the replicas do not catch up: %v", err)
 		}
 	}
+}
+
+// growing reports whether the bucket has replicas that do not vote yet. The client's types do not tell.
+func growing(js jetstream.JetStream) bool {
+	var info struct{ Cluster *struct{ Desired any } }
+	m, err := js.Conn().Request("$JS.API.STREAM.INFO.KV_"+prefix.Bucket(), nil, 2*time.Second)
+	return err != nil || json.Unmarshal(m.Data, &info) != nil || info.Cluster == nil || info.Cluster.Desired != nil
 }
 
 // With three replicas, and a stream leader that changes under way, the older leader's writes are rejected too.
