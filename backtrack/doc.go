@@ -139,12 +139,13 @@
 //
 //   - C1: a snapshot holds positions and checksums of all channels, the operator's state, and the retained frames. It
 //     covers all consumed tuples. None is taken while the operator runs, or while recorded determinants are repeated.
-//   - C2: when it is durable, and not before, the inputs' positions are ACKed as stable.
+//   - C2: when it is durable, and not before, the inputs' positions are ACKed as stable. A quiet channel, whose source knows
+//     that all is stable, gets no ACK.
 //   - C3: snapshots run as a wave against the stream: sinks begin, a task follows its targets. So nearly all that a
 //     task has emitted is stable by then, and its snapshot stays small. An idle task whose input and output are stable has no wave.
 //   - C4: a snapshot may be an increment to the one before. (Of keyed state: package state.)
 //   - C5: an urge runs with the stream: a task that is urged freezes, and urges its targets to cover what it has emitted by then. It
-//     uploads when they have. (urge.go)
+//     uploads when they have. A frame that the freeze seals carries the urge; another channel gets a mark. (urge.go)
 //   - C6: in a drain a task takes a snapshot as soon as it has no input left. When all tasks are clean, nothing is left to replay.
 //     No task is clean while it knows of a debt. (clean.go)
 //   - C7: a sink that has written tuples outside which no log holds is not clean before it has got them again. They are a debt. (clean.go)

@@ -25,6 +25,7 @@ type input struct {
 	urgedTo    msgid.Seq // for a snapshot up to here, which is not consumed yet; 0: none
 	overflowed bool      // a frame was dropped since the last ASK
 
+	toldStable         msgid.Seq // by the last ACK
 	toldHave, toldNeed msgid.Seq // see parkFlags
 
 	limited bool // on trial: its source can repeat the channel only up to limit
@@ -32,9 +33,13 @@ type input struct {
 }
 
 // hello reports to the source where this incarnation was restored (R3). It is repeated much sooner than an ASK: the answer is
-// only a mark, and the first one may be lost between NATS servers that do not know the subscription yet.
+// only a mark, and the first one may be lost between NATS servers that do not know the subscription yet. When a wide job
+// starts, all its channels do this at once, and answers take longer.
 func (m *machine) hello(in *input) {
 	in.helloDelay = max(in.helloDelay, m.RetryEvery/16)
+	if m.Incarnation == 1 {
+		in.helloDelay = max(in.helloDelay, min(m.RetryMax, recovery.Crowd(len(m.in))/4))
+	}
 	in.HelloAt = max(1, m.Now+in.helloDelay) // 0 would be never
 	m.dueAt(in.HelloAt)
 	in.helloDelay = recovery.Backoff(in.helloDelay, 0, m.RetryMax)
@@ -94,6 +99,9 @@ func (m *machine) accept(in *input, f channel.Frame) {
 	in.askDelay = 0
 	m.shown.renew(m.Now)
 	m.Accept(&in.Inlet, f)
+	if f.Flags&frameUrges != 0 {
+		m.takeUrge(in, f.Last(), f.Flags&frameFull != 0)
+	}
 }
 
 // acceptAhead accepts the frames that waited above a hole that is filled now.
@@ -193,9 +201,7 @@ func (m *machine) onMark(in *input, sig *channel.Signal) {
 	}
 	urges := sig.Flags&channel.Urge != 0
 	if urges {
-		if m.onUrge(in, sig.Have); sig.Flags&channel.Full != 0 {
-			m.pressedUntil = m.reportEnds()
-		}
+		m.takeUrge(in, sig.Have, sig.Flags&channel.Full != 0)
 	}
 	in.Proven = max(in.Proven, sig.Seq)
 	m.askForHoles(in)
@@ -209,7 +215,7 @@ func (m *machine) onMark(in *input, sig *channel.Signal) {
 // repeated the task grants credit up to the end of the record: it consumed that much before, so it cannot be flooded, and
 // a source must not wait for credit on one channel while this task waits for another.
 func (m *machine) ack(in *input) {
-	in.Unacked = 0
+	in.Unacked, in.toldStable = 0, in.Stable
 	var flags channel.SignalFlags
 	if m.debt.reported && !(m.trial.on() && m.determinants.turns) { // on trial the credit says exactly what the record needs
 		flags = channel.ReplayDebt
@@ -231,6 +237,16 @@ func (m *machine) ack(in *input) {
 func (m *machine) ackAll() {
 	for i := range m.in {
 		m.ack(&m.in[i])
+	}
+}
+
+// ackWave reports a wave to the sources that wait for one. The source of a quiet channel has been told that all is
+// stable. If that ACK was lost, it repeats its mark (S3); a drain does not wait for that.
+func (m *machine) ackWave() {
+	for i := range m.in {
+		if in := &m.in[i]; in.toldStable < max(in.Accepted, in.Proven) || m.Snap.Draining() || m.Snap.Final() {
+			m.ack(in)
+		}
 	}
 }
 

@@ -31,6 +31,7 @@ type output struct {
 	releasedAt recovery.Tick // of the last frame
 	beat       recovery.Tick // the pause before that, if it was short
 	urgeAt     recovery.Tick // no urge for its own retention goes before
+	urgedTo    msgid.Seq     // the end of the last frame that has carried an urge
 	wave       uint64
 	standing   standing
 
@@ -56,6 +57,7 @@ func (m *machine) onSealed(out *output, f channel.Frame) {
 		m.Do.Add(recovery.Action{Kind: recovery.Free, Output: out.Index, Frame: f})
 		return
 	}
+	m.urgeBy(out, &f)
 	m.Retain(&out.Outlet, f, m.gateOf(out, &f))
 	m.determinants.sealed = min(m.determinants.sealed+f.Len(), m.Window)
 	if m.trial.on() {

@@ -127,15 +127,20 @@ func (m *machine) considerUpload() {
 	case m.Snap.Phase() != recovery.SnapshotFrozen:
 	case m.Now >= m.uploadAt() || m.standings.uncovered == 0:
 		m.Snap.Upload(m.Do)
-	case !s.forwarded && (s.urged || s.urge.inputs > 0 || m.spares()):
+	case !s.forwarded && m.forwards():
 		m.forwardUrge()
 	}
 }
 
+// uploadWaits reports whether a frozen snapshot may wait for the targets. It may not if frames or readers wait for it.
+func (m *machine) uploadWaits() bool {
+	return m.Pessimism == recovery.Optimistic && !m.LogAhead && !m.snap.hurried
+}
+
 // uploadAt returns the moment from which a frozen snapshot is uploaded in any case.
 func (m *machine) uploadAt() recovery.Tick {
-	if m.Pessimism != recovery.Optimistic || m.LogAhead || m.snap.hurried {
-		return m.Now // frames or readers wait for it
+	if !m.uploadWaits() {
+		return m.Now
 	}
 	if m.spares() { // it would hold many frames, and queues are long
 		return m.Snap.UploadAt(4 * m.SnapshotEvery)
@@ -171,7 +176,7 @@ func (m *machine) freeze() {
 func (m *machine) passWave() {
 	m.Snap.Skip(m.Now)
 	m.nextWave()
-	m.ackAll()
+	m.ackWave()
 }
 
 func (m *machine) nextWave() {
@@ -195,7 +200,7 @@ func (m *machine) onUploaded() {
 	}
 	if m.Pessimism == recovery.Optimistic || m.Snap.Final() || m.Snap.Draining() || m.Now > s.ackedAt {
 		s.ackedAt = m.Now
-		m.ackAll()
+		m.ackWave()
 	}
 	for o := range m.out {
 		m.pump(&m.out[o])

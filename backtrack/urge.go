@@ -86,7 +86,41 @@ func (m *machine) forgetUrge() (was bool) {
 func (m *machine) forwardUrge() {
 	m.snap.forwarded = true
 	for o := range m.out {
-		m.forwardTo(&m.out[o])
+		if out := &m.out[o]; out.urgedTo == out.Captured && !out.standing.full {
+			out.urgeAt = m.Now + m.urgeEvery()
+		} else {
+			m.forwardTo(out)
+		}
+	}
+}
+
+// The flags of a frame stand for an urge up to its last item, and for channel.Full on that urge.
+const (
+	frameUrges channel.Flags = 1 << iota
+	frameFull
+)
+
+// urgeBy lets a frame that a freeze has sealed carry the urge, which would otherwise follow it as a mark.
+func (m *machine) urgeBy(out *output, f *channel.Frame) {
+	if m.Snap.Phase() != recovery.SnapshotFreezing || !m.forwards() || !m.uploadWaits() {
+		return
+	}
+	f.Flags = frameUrges
+	if m.pressed() {
+		f.Flags |= frameFull
+	}
+	f.WriteHeader()
+	out.urgedTo = f.Last()
+}
+
+// forwards reports whether the targets are to be urged for the current snapshot.
+func (m *machine) forwards() bool { return m.snap.urged || m.snap.urge.inputs > 0 || m.spares() }
+
+// takeUrge takes an urge of a mark or a frame. Full tells that the source is at full load.
+func (m *machine) takeUrge(in *input, upTo msgid.Seq, full bool) {
+	m.onUrge(in, upTo)
+	if full {
+		m.pressedUntil = m.reportEnds()
 	}
 }
 

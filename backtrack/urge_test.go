@@ -6,55 +6,53 @@ import (
 
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/recovery"
-	"github.com/askback/askback/msgid"
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/transport"
 )
 
-// urgeUpTo lets the source of input 0 ask for a snapshot that covers a position.
-func (d *driver) urgeUpTo(upTo msgid.Seq) {
-	d.step(recovery.Event{Kind: recovery.SignalReceived, Signal: channel.Signal{Kind: channel.Mark, Incarnation: 1, Flags: channel.Urge, Have: upTo}})
+// frameOn returns the first frame of a channel.
+func frameOn(number uint32) channel.Frame {
+	open := transport.NewBuilder(1, number, 1, 1, 0, 1<<10)
+	open.Append([]byte{0x91, 0x01})
+	return open.Seal()
 }
 
-// A source that repeats its urge does not put the snapshot off.
-func TestUrgeWaitsFromTheFirst(t *testing.T) {
-	d := drive(mustMachine(t, ports(), recovery.History{Incarnation: 1}))
-	d.step(recovery.Event{Kind: recovery.Ticked, Now: 500})
-	d.urgeUpTo(5)
-	want := d.urgedAt()
-	d.step(recovery.Event{Kind: recovery.Ticked, Now: want - 1})
-	if d.urgeUpTo(5); d.urgedAt() != want {
-		t.Errorf("the snapshot is due at %d, want %d", d.urgedAt(), want)
+func freezes(actions []recovery.Action) bool {
+	return slices.ContainsFunc(actions, func(a recovery.Action) bool { return a.Kind == recovery.Freeze })
+}
+
+// C5. The frame that a freeze seals is the urge of its channel. Only a channel without such a frame gets a mark.
+func TestFrameCarriesTheUrge(t *testing.T) {
+	cfg := ports()
+	cfg.Inputs = cfg.Inputs[:1]
+	source := drive(mustMachine(t, cfg, recovery.History{Incarnation: 1}))
+	for o := range recovery.Output(2) {
+		hello := channel.Signal{Kind: channel.Hello, Incarnation: 1}
+		source.step(recovery.Event{Kind: recovery.SignalReceived, Output: o, Signal: hello})
 	}
-}
+	source.seal(1, 1)
+	if f := source.do.List[0].Frame; f.Flags != 0 {
+		t.Errorf("a frame before the freeze has the flags %b", f.Flags)
+	}
+	source.step(recovery.Event{Kind: recovery.Ticked, Now: 30})
+	urge := channel.Signal{Kind: channel.Mark, Flags: channel.Urge, Incarnation: 1}
+	if !freezes(source.step(recovery.Event{Kind: recovery.SignalReceived, Signal: urge})) {
+		t.Fatal("an urge begins no snapshot")
+	}
+	source.seal(0, 1)
+	sent := must.Get(channel.Decode(source.do.List[0].Frame.Raw))
+	marks := source.step(recovery.Event{Kind: recovery.Frozen})
+	if len(marks) != 1 || marks[0].Output != 1 || marks[0].Signal.Flags != channel.Urge {
+		t.Errorf("the freeze is followed by %+v, want an urge on output 1 alone", marks)
+	}
 
-// A snapshot has begun without the tuples that its urge named. The next urge waits for its own tuples all the same.
-func TestUrgeAfterOneThatWasNotReached(t *testing.T) {
-	d := drive(mustMachine(t, ports(), recovery.History{Incarnation: 1}))
-	for _, now := range []recovery.Tick{500, 900} {
-		d.step(recovery.Event{Kind: recovery.Ticked, Now: now})
-		d.urgeUpTo(5)
-		if got, want := d.urgedAt(), now+d.urgeEvery(); got != want {
-			t.Fatalf("the snapshot for the urge at %d is due at %d, want %d", now, got, want)
+	for _, f := range []channel.Frame{sent, frameOn(0)} {
+		target := drive(mustMachine(t, recovery.Config{Inputs: cfg.Inputs}, recovery.History{Incarnation: 1}))
+		target.step(recovery.Event{Kind: recovery.Ticked, Now: 30})
+		target.step(recovery.Event{Kind: recovery.FrameReceived, Frame: f})
+		target.step(recovery.Event{Kind: recovery.Ready})
+		if got := freezes(target.step(recovery.Event{Kind: recovery.Consumed})); got != (f.Flags != 0) {
+			t.Errorf("after a frame with the flags %b a snapshot begins: %v", f.Flags, got)
 		}
-		d.step(recovery.Event{Kind: recovery.Ticked, Now: d.urgedAt()})
-	}
-}
-
-// An urge is forwarded only to the targets whose snapshots the frozen one waits for.
-func TestUrgeSparesCoveredTargets(t *testing.T) {
-	d := drive(mustMachine(t, ports(), recovery.History{Incarnation: 1}))
-	for o := range d.out {
-		d.step(recovery.Event{Kind: recovery.SignalReceived, Output: recovery.Output(o), Signal: channel.Signal{Kind: channel.Hello, Incarnation: 1}})
-	}
-	d.seal(1, 3)
-	d.urgeUpTo(0)
-	d.step(recovery.Event{Kind: recovery.Ticked, Now: d.urgedAt()})
-	var urged []recovery.Output
-	for _, a := range d.step(recovery.Event{Kind: recovery.Frozen}) {
-		if a.Kind == recovery.Signal && a.Signal.Flags&channel.Urge != 0 {
-			urged = append(urged, a.Output)
-		}
-	}
-	if !slices.Equal(urged, []recovery.Output{1}) {
-		t.Errorf("outputs %v were urged, want only output 1", urged)
 	}
 }

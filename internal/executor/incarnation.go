@@ -17,6 +17,7 @@ import (
 	"github.com/askback/askback/internal/status/health"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/internal/task/guard"
+	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
 )
@@ -115,7 +116,7 @@ func (in *incarnation) run(ctx context.Context) error {
 			if in.rest(ctx) {
 				scheduled = in.now
 			}
-		} else if in.now-scheduled >= quantum {
+		} else if in.now-scheduled >= in.quantum() {
 			runtime.Gosched()
 			scheduled = time.Since(in.began)
 		}
@@ -145,6 +146,9 @@ func (in *incarnation) work(ctx context.Context) (busy bool, err error) {
 	}
 	in.heard = in.heard || len(in.letters) > 0
 	for i := range in.letters {
+		if rest := in.letters[i:]; i%fetchAtOnce == 0 && len(rest) >= fetchFrom {
+			in.fetch(rest[:min(len(rest), fetchAtOnce)])
+		}
 		if err := in.open(&in.letters[i]); err != nil {
 			return false, err
 		}
@@ -152,6 +156,21 @@ func (in *incarnation) work(ctx context.Context) (busy bool, err error) {
 	}
 	in.now = in.tick()
 	return in.core.Work(), in.core.Err()
+}
+
+// From fetchFrom letters on it pays to fetch what they need. That for fetchAtOnce of them stays in the cache.
+const (
+	fetchFrom   = 8
+	fetchAtOnce = 64
+)
+
+// fetch brings the messages among the letters into the processor's cache, and what the core needs for them.
+func (in *incarnation) fetch(letters []letter) {
+	var payloads [fetchAtOnce][]byte
+	for i := range letters {
+		payloads[i] = letters[i].message.Payload
+	}
+	in.core.Fetch(payloads[:len(letters)])
 }
 
 // rest follows a turn without work. It reports whether the task has slept.
@@ -177,6 +196,17 @@ func ended(ctx context.Context) error {
 // carry its frames and its neighbours' ACKs wait in line; after every single frame its state had to come back to
 // the processor's cache each time, which costs a fifth of the throughput.
 const quantum = 500 * time.Microsecond
+
+// longQuantum is that of a bolt while frames wait as long. With hundreds of tasks to a processor, equal shares would
+// let spouts fill every queue of a bolt that has more than the average to do.
+const longQuantum = 10 * time.Millisecond
+
+func (in *incarnation) quantum() time.Duration {
+	if in.gauge.wait >= longQuantum && in.task.Operator.Spout == nil {
+		return longQuantum
+	}
+	return quantum
+}
 
 // tick passes the time to the core about once a millisecond. It returns the time since the run began.
 func (in *incarnation) tick() time.Duration {
@@ -233,6 +263,11 @@ func (in *incarnation) open(l *letter) error {
 // Send implements task.Env. A message that cannot be sent is lost, like one lost on the way; the protocol repeats it.
 func (in *incarnation) Send(kind channel.Kind, to msgid.Alias, payload []byte) {
 	_ = in.endpoint.Send(kind, to, payload)
+}
+
+// Lend implements task.LendEnv.
+func (in *incarnation) Lend(to msgid.Alias, frame []byte) {
+	_ = transport.Lend(in.endpoint, channel.Data, to, frame)
 }
 
 // Append implements task.Env.

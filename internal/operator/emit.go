@@ -23,6 +23,8 @@ type emitting struct {
 	route *lane.Route // of that emitter; nil: it takes rows only
 	item  []byte      // the last tuple that was not written in place
 
+	aside [codec.WordsRoom]byte // for a short tuple whose lane has no room
+
 	steerings []*steering
 }
 
@@ -106,6 +108,11 @@ func (e *emitting) value() func(Ref) {
 
 // write writes a value in place if it is likely to fit: one that does not would move to new memory.
 func (e *emitting) write(target int, v Ref) (err error) {
+	if e.form.IsWords() {
+		if n := e.form.PutWords(&e.aside, pointer(v)); n > 0 {
+			return e.route.Put(target, e.aside[:n])
+		}
+	}
 	l, dst := e.route.Lanes[target], e.item[:0]
 	inPlace := l.Room() > 2*len(e.item)+16
 	if inPlace {
@@ -153,13 +160,13 @@ func (e *emitting) word(slow func([]byte)) func([]byte) {
 			return
 		}
 		lo, hi := short.Halves(v)
-		l := r.Lanes[r.OfHash(short.Hash(lo, hi, n))]
-		if l.Room() < 2+short.Max {
-			slow(v)
-			return
+		target := r.OfHash(short.Hash(lo, hi, n))
+		l, to := r.Lanes[target], (*[2 + short.Max]byte)(e.aside[:])
+		inPlace := l.Room() >= len(to)
+		if inPlace {
+			to = (*[2 + short.Max]byte)(l.Raw[len(l.Raw):l.Limit])
+			l.Wrote(2 + n)
 		}
-		to := (*[2 + short.Max]byte)(l.Raw[len(l.Raw):l.Limit])
-		l.Wrote(2 + n)
 		to[0], to[1] = wire.FixArray|1, wire.FixStr|byte(n)
 		switch {
 		case n >= 8:
@@ -170,6 +177,12 @@ func (e *emitting) word(slow func([]byte)) func([]byte) {
 			binary.LittleEndian.PutUint32(to[n-2:], uint32(hi))
 		default:
 			to[2], to[2+n>>1], to[1+n] = byte(lo>>16), byte(lo>>8), byte(lo)
+		}
+		if !inPlace {
+			if err := r.Put(target, e.aside[:2+n]); err != nil {
+				word := v // v itself must not move to the heap
+				e.unsent(err, e.typ, RefTo(&word))
+			}
 		}
 	}
 }

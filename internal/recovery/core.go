@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"github.com/askback/askback/channel"
+	"github.com/askback/askback/internal/base/warm"
 	"github.com/askback/askback/msgid"
 )
 
@@ -18,6 +19,9 @@ type Core struct {
 
 	inlets  []*Inlet
 	outlets []*Outlet
+
+	fetchEnds func([]Input, []Output) // of the machine, which embed those
+	warm      warm.Sum
 }
 
 // Init prepares a core, and returns the inputs and outputs of its machine. They must not be moved.
@@ -38,6 +42,14 @@ func Init[I, O any, PI inlet[I], PO outlet[O]](c *Core, cfg Config, inc msgid.In
 		*c.outlets[o] = Outlet{Index: Output(o), Port: port}
 	}
 	c.Turns.inlets = c.inlets
+	c.fetchEnds = func(in []Input, out []Output) {
+		for _, i := range in {
+			warm.Value(&c.warm, &inputs[i])
+		}
+		for _, o := range out {
+			warm.Value(&c.warm, &outputs[o])
+		}
+	}
 	return inputs, outputs
 }
 

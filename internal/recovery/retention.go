@@ -30,6 +30,9 @@ type Retained struct {
 	Gate   uint64 // the order position that led to it, where order is recorded
 }
 
+// fewFrames is the length of a list that is not kept once it is empty: a plan may have thousands of quiet channels.
+const fewFrames = 16
+
 // Len returns the number of frames.
 func (r *Retention) Len() int { return len(r.frames) - r.head }
 
@@ -79,7 +82,9 @@ func (r *Retention) Trim(stable msgid.Seq, free func(*channel.Frame)) (n int) {
 		live[n] = Retained{} // or a long run would refer to them all
 	}
 	r.head += n
-	if r.head*2 >= len(r.frames) {
+	if r.head == len(r.frames) && cap(r.frames) <= fewFrames {
+		r.frames, r.head = nil, 0
+	} else if r.head*2 >= len(r.frames) {
 		r.frames, r.head = slices.Delete(r.frames, 0, r.head), 0
 	}
 	return n

@@ -61,6 +61,8 @@ type Config struct {
 
 	// FrameSize is the length, in bytes, at which a frame is full. Default 16 KiB.
 	FrameSize int
+	// Wide is the number of output channels from which those of a bolt share one open frame; see sheaf.go. Default 32.
+	Wide int
 	// MaxPayload is the longest message that the transport carries, in bytes. Default sizes.MaxMessage.
 	MaxPayload int
 	// Load is called at each tick. It is told how many frames the task has sealed before they were full, since
@@ -171,6 +173,7 @@ func (cfg *Config) applyDefaults() {
 	if cfg.SmallState == 0 {
 		cfg.SmallState = 64 << 10
 	}
+	cfg.Wide = cmp.Or(cfg.Wide, 32)
 	cfg.Portion = cmp.Or(cfg.Portion, 4<<20)
 	cfg.LargeState = cmp.Or(cfg.LargeState, 16<<20)
 	if cfg.Local == nil {

@@ -5,6 +5,7 @@ import (
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/status/facts"
 	"github.com/askback/askback/internal/task/guard"
+	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/msgid"
 )
 
@@ -57,6 +58,9 @@ func (c *Core) Receive(m channel.Message) {
 	if channel.IsSignal(m.Payload) {
 		c.receiveSignal(m)
 		return
+	}
+	if m.Lent { // an operator may change the bytes of its tuples
+		m.Payload = transport.Copy(m.Payload)
 	}
 	f, err := channel.Decode(m.Payload)
 	if err != nil {

@@ -7,6 +7,7 @@
 //   - A Core is a task without its goroutine: one event in, actions performed in order.
 //   - An Env performs actions beyond the task: it sends messages, and passes records and snapshots to the log.
 //   - Outputs build the frames of a task's output tuples, and collect the sealed ones. They do not depend on the core.
+//     Those of a bolt with many channels share one open frame, a sheaf.
 //   - Determinants are the answers of clock, chance and routing that a call of the operator has drawn. A call that is
 //     taken back and tried again is given the same.
 //   - A portion is a part of the output of a run that emits much. After each the run is suspended until its targets have room.

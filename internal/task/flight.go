@@ -147,7 +147,8 @@ func (l *landing) sendOn(r *inflight.Route, timed bool) (err error) {
 			if d.Via.Source != t {
 				return nil
 			}
-			if way.outs[0] = &l.outputs.channels[d.Via.Out]; way.outs[0].builder.Next() != d.Seq {
+			way.outs[0], way.numbers = &l.outputs.channels[d.Via.Out], []int32{int32(d.Via.Out)}
+			if l.outputs.next(way.outs[0]) != d.Seq {
 				return fmt.Errorf("step %q emits while it imports its state, so the sink cannot tell which of them it has written", r.From)
 			}
 			if d.Flight != flight {

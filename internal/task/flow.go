@@ -29,7 +29,7 @@ func (c *Core) startFlow() {
 // frames, and a full one holds seconds of work for a slow step.
 func (l *loop) shorten(out recovery.Output) {
 	if l.flow.On() {
-		l.outputs.channels[out].builder.Shorten(l.flow.Granted(out) / 3)
+		l.outputs.shorten(&l.outputs.channels[out], l.flow.Granted(out)/3)
 	}
 }
 

@@ -37,6 +37,10 @@ type loop struct {
 	persist func(*recovery.Action) // performs those that concern the log
 	diskErr func() error           // nil unless keyed state is on disk
 
+	longList  *[]recovery.Event // where events came from; nil: it is the task's own
+	shortList []recovery.Event  // its own, meanwhile
+	fetcher   fetcher
+
 	op           resolved
 	work         recovery.Action // Deliver, Poll, RunTimer or Finish, until it is done
 	paused       bool            // a Deliver stands at a tuple that is to be tried again
@@ -93,6 +97,28 @@ func (l *loop) drain() {
 	actionLists.Put(actions)
 	clear(l.events)
 	l.events = l.events[:0]
+	if long := l.longList; long != nil {
+		*long, l.events, l.longList = l.events, l.shortList, nil
+		eventLists.Put(long)
+	}
+}
+
+// eventLists holds empty lists for the events of many sealed frames, as actionLists does for actions.
+var eventLists = sync.Pool{New: func() any { return new([]recovery.Event) }}
+
+// manySealed is how many frames are worth such a list.
+const manySealed = 16
+
+// borrowList moves the queue into a list of the pool, until it has been drained.
+func (l *loop) borrowList() {
+	if l.longList != nil {
+		return
+	}
+	l.longList = eventLists.Get().(*[]recovery.Event)
+	queued := l.events
+	l.events = append(*l.longList, queued...)
+	clear(queued)
+	l.shortList = queued[:0]
 }
 
 // actionLists holds the empty lists of actions of all tasks. A list grows with its task's channels, and few tasks run at a time: lists of their
@@ -101,6 +127,10 @@ var actionLists = sync.Pool{New: func() any { return new(recovery.Actions) }}
 
 // queueSealed queues the frames that were sealed since the last time.
 func (l *loop) queueSealed() {
+	if len(l.outputs.sealed) >= manySealed {
+		l.fetchSealed()
+		l.borrowList()
+	}
 	for i := range l.outputs.sealed {
 		s := &l.outputs.sealed[i]
 		l.checkShape(l.cfg.Task.Out[s.output], &s.frame)
@@ -132,7 +162,7 @@ func (l *loop) perform(a *recovery.Action) {
 	case recovery.Deliver, recovery.Poll, recovery.RunTimer, recovery.Finish:
 		l.work = *a
 	case recovery.Publish:
-		l.env.Send(channel.Data, t.Out[a.Output].Target.Alias, a.Frame.Raw)
+		l.publish(t.Out[a.Output].Target.Alias, a.Frame.Raw)
 	case recovery.Resend:
 		l.env.Send(channel.Replay, t.Out[a.Output].Target.Alias, a.Frame.Raw)
 	case recovery.Signal:
@@ -223,4 +253,4 @@ func (l *loop) stateFault() error {
 }
 
 // emitted implements recovery.Config.Emitted.
-func (l *loop) emitted(out int) msgid.Seq { return l.outputs.channels[out].builder.Next() - 1 }
+func (l *loop) emitted(out int) msgid.Seq { return l.outputs.next(&l.outputs.channels[out]) - 1 }

@@ -61,7 +61,7 @@ func (l *loop) resumeMarks(own []byte) {
 func (l *loop) measureMarks() status.Marks {
 	m := l.marks.before
 	m.ConsumedMarks += l.marks.in
-	m.EmittedMarks += l.outputs.sealedMarks()
+	m.EmittedMarks += l.outputs.sealedMarks
 	return m
 }
 
@@ -73,9 +73,8 @@ func (o *outputs) putMark(mark []byte) {
 	}
 }
 
-func (o *outputs) sealedMarks() (n uint64) {
-	for i := range o.channels {
-		n += o.channels[i].marksSealed
-	}
-	return n
+// countSealed sets how many marks the sealed frames of a channel have.
+func (o *outputs) countSealed(ch *outputChannel, marks uint64) {
+	o.sealedMarks += marks - ch.marksSealed
+	ch.marksSealed = marks
 }

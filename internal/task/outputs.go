@@ -31,6 +31,11 @@ type outputs struct {
 	resting  resting
 	early    int // frames sealed before they were full, since the core has looked
 
+	sealedMarks uint64 // of all channels
+
+	sheaf    *transport.Sheaf     // nil unless there are many channels; see sheaf.go
+	builders []*transport.Builder // of the channels, for the sheaf
+
 	undo  bool   // the outputs of a call may have to be taken back
 	call  uint64 // the number of the running call
 	firm  uint64 // that of a call within a delivery which is never taken back
@@ -64,6 +69,7 @@ type stream struct {
 type route struct {
 	router   *topology.Router
 	outs     []*outputChannel
+	numbers  []int32 // of outs, for a sheaf: a look at the channel itself would miss the cache
 	grouping topology.Grouping
 	steering *lane.Steering // nil: the router picks
 	stateful bool           // the router must remember its state at the beginning of the running call
@@ -77,6 +83,7 @@ type outputChannel struct {
 	number   recovery.Output
 	openedAt recovery.Tick
 	opened   bool   // it is in outputs.open
+	busy     bool   // it fills its frames, so its items do not go through a sheaf
 	call     uint64 // in which mark was set last
 	mark     transport.Place
 	rest
@@ -109,6 +116,9 @@ func newOutputs(cfg *Config, inc msgid.Incarnation, at []recovery.Position) *out
 			builder: *transport.NewBuilder(cfg.Plan.Version, ch.Number, inc, at[i].Seq+1, at[i].Sum, cfg.frameSize(ch)),
 		}
 	}
+	if len(t.Out) >= cfg.Wide && t.Operator.Spout == nil {
+		o.useSheaf()
+	}
 	for _, s := range t.Operator.Streams {
 		st := &stream{to: o, name: s.Name}
 		st.row = tuple.NewRow(s.Fields, st)
@@ -117,6 +127,7 @@ func newOutputs(cfg *Config, inc msgid.Incarnation, at []recovery.Position) *out
 			rt := route{router: r, stateful: r.Stateful(), grouping: edge.Grouping}
 			for _, ch := range r.Outs() {
 				rt.outs = append(rt.outs, &o.channels[ch.Out])
+				rt.numbers = append(rt.numbers, int32(ch.Out))
 			}
 			st.routes = append(st.routes, rt)
 		}
@@ -137,7 +148,7 @@ func (o *outputs) plain(e *topology.Edge, rt *route) bool {
 
 // follow has the tracker follow a task's outputs, except those for the strategy itself.
 func (o *outputs) follow(t *topology.Task, inc msgid.Incarnation, tracker *tracking.Tracker) {
-	o.tracker = tracker
+	o.tracker, o.sheaf = tracker, nil
 	o.most -= tuple.RootSize
 	for i, ch := range t.Out {
 		o.channels[i].followed = !ch.Source.Operator.System && !ch.Target.Operator.System
@@ -200,6 +211,9 @@ func (s *stream) Take(r *tuple.Row) error {
 			return o.refuse(err)
 		}
 	}
+	if o.sheaf != nil && o.sheaf.AppendShort(int(rt.numbers[k]), item) {
+		return nil
+	}
 	if ch := rt.outs[k]; ch.appends != o.call || !ch.builder.AppendShort(item) {
 		o.put(ch, item)
 		return o.stopped
@@ -238,7 +252,7 @@ func (s *stream) route(r *tuple.Row) error {
 			for _, ch := range rt.outs {
 				o.put(ch, item)
 			}
-		default:
+		case o.sheaf == nil || !o.sheaf.AppendShort(int(rt.numbers[k]), item):
 			o.put(rt.outs[k], item)
 		}
 	}
@@ -255,6 +269,9 @@ func (s *stream) tooLarge(size int) error {
 
 // put appends an item to the open frame of a channel.
 func (o *outputs) put(ch *outputChannel, item []byte) {
+	if o.sheaf != nil && o.putInSheaf(ch, item) {
+		return
+	}
 	if ch.call != o.call {
 		ch.call = o.call
 		ch.mark = ch.builder.Mark()
@@ -269,7 +286,7 @@ func (o *outputs) put(ch *outputChannel, item []byte) {
 	} else if !ch.builder.Fits(len(item)) {
 		if o.sealChannel(ch); o.filled != nil { // no item is half written now
 			o.filled()
-			ch.openedAt = o.now
+			ch.openedAt, ch.busy = o.now, true
 		}
 	}
 	ch.builder.Append(item)
@@ -337,7 +354,7 @@ func (o *outputs) sealChannel(ch *outputChannel) {
 	f := ch.builder.Seal()
 	o.sealed = append(o.sealed, sealedFrame{ch.number, f})
 	o.volume.call, o.volume.run = o.volume.call+f.Len(), o.volume.run+f.Len()
-	ch.marksSealed = ch.marks
+	o.countSealed(ch, ch.marks)
 	ch.root = 0 // each frame can be read alone
 	ch.builder.SetBirth(o.birth)
 	ch.openedAt = o.now
@@ -368,7 +385,8 @@ func (o *outputs) restoreMarks() {
 		} else {
 			ch.builder.Rollback(ch.mark)
 		}
-		ch.root, ch.marks, ch.marksSealed = ch.markRoot, ch.marksBefore, min(ch.marksSealed, ch.marksBefore)
+		ch.root, ch.marks = ch.markRoot, ch.marksBefore
+		o.countSealed(ch, min(ch.marksSealed, ch.marksBefore))
 	}
 	for _, s := range o.streams {
 		for i := range s.routes {
@@ -401,6 +419,7 @@ func (o *outputs) seal(age recovery.Tick) {
 	if age > 0 && o.now < o.oldest+age { // there may be hundreds, and a tick comes each millisecond
 		return
 	}
+	o.deal()
 	kept := o.open[:0]
 	o.oldest = o.now
 	for _, ch := range o.open {
@@ -409,14 +428,23 @@ func (o *outputs) seal(age recovery.Tick) {
 			o.oldest = min(o.oldest, ch.openedAt)
 			continue
 		}
-		ch.opened, ch.appends = false, 0
+		ch.opened, ch.busy, ch.appends = false, false, 0
 		if !ch.builder.Empty() {
-			o.sealed = append(o.sealed, sealedFrame{ch.number, ch.builder.Seal()})
-			ch.root, ch.marksSealed = 0, ch.marks
+			o.sealed = append(o.sealed, sealedFrame{ch.number, o.sealEarly(ch)})
+			ch.root = 0
+			o.countSealed(ch, ch.marks)
 			o.early++
 		}
 	}
 	o.open = kept
+}
+
+// sealEarly seals a frame that is not full.
+func (o *outputs) sealEarly(ch *outputChannel) channel.Frame {
+	if o.sheaf != nil {
+		return ch.builder.SealBare()
+	}
+	return ch.builder.Seal()
 }
 
 // end appends the end mark to every channel and seals it.

@@ -40,7 +40,7 @@ func (o *outputs) putWatermark(mark []byte, at int64) {
 	r.last = at
 	for i := range o.channels {
 		ch, to := &o.channels[i], r.out[i].Target
-		if ch.builder.Next() != ch.afterMark {
+		if o.next(ch) != ch.afterMark {
 			r.demand.Changed(to, at)
 		}
 		if continues && !ch.opened && !r.demand.Waits(to, at) {
@@ -49,7 +49,7 @@ func (o *outputs) putWatermark(mark []byte, at int64) {
 			o.put(ch, mark)
 		}
 		ch.marks++
-		ch.afterMark = ch.builder.Next()
+		ch.afterMark = o.next(ch)
 	}
 }
 
@@ -59,6 +59,7 @@ func (o *outputs) putResting(ch *outputChannel, mark []byte, at int64) {
 	o.birth, ch.opened = 0, true
 	o.put(ch, mark)
 	o.birth, ch.opened, ch.appends = birth, false, 0
+	o.recheck(ch)
 	if ch.restsFrom != 0 {
 		return
 	}
@@ -81,7 +82,7 @@ func (o *outputs) rouse(all bool) {
 			continue
 		}
 		ch.restsFrom = 0
-		if !ch.opened && !ch.builder.Empty() {
+		if !ch.opened && !o.empty(ch) {
 			o.list(ch)
 		}
 	}

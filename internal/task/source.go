@@ -238,7 +238,7 @@ func (d *source) sent() (items uint64) {
 		items = d.op.typed.Written()
 	}
 	for i := range d.outputs.channels {
-		items += uint64(d.outputs.channels[i].builder.Next())
+		items += uint64(d.outputs.next(&d.outputs.channels[i]))
 	}
 	return items
 }

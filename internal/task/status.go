@@ -48,7 +48,7 @@ func (c *Core) Count(t *status.Task) {
 	if c.CallsSink() {
 		t.Counters.Consumed += c.op.typed.Written()
 	}
-	t.ProcessConsumedMarks, t.ProcessEmittedMarks = c.marks.in, c.outputs.sealedMarks()
+	t.ProcessConsumedMarks, t.ProcessEmittedMarks = c.marks.in, c.outputs.sealedMarks
 	t.ProcessReadRecords = c.records()
 }
 

@@ -53,7 +53,9 @@ func (s *stream) Route() *lane.Route {
 	if rt == nil || o.undo || rt.grouping != topology.Keyed && rt.grouping != topology.Shuffle && rt.grouping != topology.Global {
 		return nil
 	}
-	r := &lane.Route{
+	var r *lane.Route
+	closed := new(lane.Lane) // stands for each channel whose items go to the sheaf
+	r = &lane.Route{
 		Next: func() int {
 			target, _ := rt.pick(nil) // these groupings do not look at the row
 			return target
@@ -62,8 +64,17 @@ func (s *stream) Route() *lane.Route {
 			if len(item) > o.most {
 				return o.refuse(s.tooLarge(len(item)))
 			}
-			o.put(rt.outs[target], item)
-			rt.outs[target].builder.Open(o.most)
+			if o.sheaf != nil && o.sheaf.AppendShort(int(rt.numbers[target]), item) {
+				return nil
+			}
+			ch := rt.outs[target]
+			o.put(ch, item)
+			if o.sheaf != nil && !ch.busy {
+				r.Lanes[target] = closed
+			} else {
+				ch.builder.Open(o.most)
+				r.Lanes[target] = &ch.builder.Lane
+			}
 			return o.stopped
 		},
 	}

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"slices"
 	"unsafe"
 
 	"github.com/askback/askback/channel"
@@ -20,17 +21,20 @@ type Builder struct {
 	head channel.Header // of the open frame; Count and After are filled in by Seal
 }
 
-// firstBuffer is the size of an unused channel's buffer, in bytes: a plan may have thousands of channels and few that are
-// busy. The buffer grows to the frame size with the first full frame.
-const firstBuffer = 512
+// leastFrame is the least size at which a frame is full, in bytes.
+const leastFrame = 512
+
+// noBuffer is the Raw of a builder that has no buffer: a plan may have thousands of channels and few that are busy.
+// It has no room for an item, so nothing is written to it.
+var noBuffer [channel.HeaderSize]byte
 
 // NewBuilder returns the empty open frame of the plan's channel with that number. Its first item
 // will be number next. Sum is the channel's checksum before it, 0 when next is 1. Size is the
 // wanted length of a full frame in bytes, header included.
 func NewBuilder(plan uint64, number uint32, inc msgid.Incarnation, next msgid.Seq, sum uint32, size int) *Builder {
-	size = max(size, firstBuffer)
+	size = max(size, leastFrame)
 	return &Builder{
-		Lane: lane.Lane{Raw: make([]byte, channel.HeaderSize, firstBuffer)},
+		Lane: lane.Lane{Raw: noBuffer[:]},
 		size: size, full: size, item: 8,
 		head: channel.Header{Plan: plan, Channel: number, Incarnation: inc, First: next, Before: sum},
 	}
@@ -82,6 +86,12 @@ func (b *Builder) Shortened() bool { return b.size < b.full }
 
 // Fits reports whether an item of n bytes fits into the open frame without making it longer than its size.
 func (b *Builder) Fits(n int) bool { return len(b.Raw)+n <= b.size }
+
+// Free returns how many more bytes fit into the open frame. It may be negative.
+func (b *Builder) Free() int { return b.size - len(b.Raw) }
+
+// reserve makes room in the buffer for items of n bytes in all.
+func (b *Builder) reserve(n int) { b.Raw = slices.Grow(b.Raw, n+block) }
 
 // Len returns the bytes of the items in the open frame. Seal makes a frame of Len+HeaderSize bytes.
 func (b *Builder) Len() int { return len(b.Raw) - channel.HeaderSize }
@@ -144,9 +154,7 @@ func (b *Builder) Seal() channel.Frame {
 	if b.Empty() {
 		return channel.Frame{}
 	}
-	f := channel.Frame{Header: b.head}
-	f.Count, f.After = b.Items, b.Sum()
-	b.size, b.item = b.full, 1+(b.Len()-1)/int(b.Items)
+	f := b.close()
 	// A retained frame must not hold a buffer that is mostly empty. A buffer below the frame size stays as well: the pool has no other for it.
 	if len(b.Raw) < cap(b.Raw)/2 || cap(b.Raw) < b.size {
 		f.Raw = Copy(b.Raw)
@@ -156,6 +164,30 @@ func (b *Builder) Seal() channel.Frame {
 		b.Raw = buffer(b.size)[:channel.HeaderSize]
 	}
 	f.WriteHeader()
+	return f
+}
+
+// SealBare is Seal for a channel that may stay quiet for long: the builder is left without a buffer.
+func (b *Builder) SealBare() channel.Frame {
+	if b.Empty() {
+		return channel.Frame{}
+	}
+	f := b.close()
+	f.Raw, b.Raw = b.Raw, noBuffer[:]
+	if wide := f.Raw; len(wide)+block < cap(wide)*3/4 {
+		f.Raw = slices.Clone(wide)
+		Recycle(wide)
+	}
+	f.Raw = unpooled(f.Raw) // so it can be lent
+	f.WriteHeader()
+	return f
+}
+
+// close returns the header of the open frame, and begins that of the next. It leaves Raw as it is.
+func (b *Builder) close() channel.Frame {
+	f := channel.Frame{Header: b.head}
+	f.Count, f.After = b.Items, b.Sum()
+	b.size, b.item = b.full, 1+(b.Len()-1)/int(b.Items)
 	b.Limit = 0
 	b.head.First, b.head.Before, b.head.Birth, b.Items = f.Last()+1, f.After, 0, 0
 	return f

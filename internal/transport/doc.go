@@ -2,7 +2,9 @@
 // no use for. Frames, signals and the contract of a transport are public, in package channel.
 //
 //   - A Builder is the open frame of a channel: a task appends tuples to it, and seals it.
+//   - A Sheaf is one open frame for many channels, which is dealt out to their builders.
 //   - Copy and Recycle take buffers from a pool of the process, and return them.
+//   - A Lender passes a message within its process without a copy.
 //   - A Meter counts the Traffic of a transport.
 //
 // The transports lie below this package:

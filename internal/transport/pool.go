@@ -34,7 +34,21 @@ func Copy(message []byte) []byte { return append(buffer(len(message)), message..
 
 // Recycle takes the buffer of a frame that is not referred to any more, up to its capacity. Any goroutine may overwrite it at once.
 func Recycle(raw []byte) {
-	if size := cap(raw); size >= leastPooled && size <= mostPooled && size&(size-1) == 0 {
-		pools[bits.Len(uint(size-1))].Put(unsafe.SliceData(raw))
+	if Pooled(raw) {
+		pools[bits.Len(uint(cap(raw)-1))].Put(unsafe.SliceData(raw))
 	}
+}
+
+// Pooled reports whether Recycle takes a buffer. It leaves any other to the garbage collector.
+func Pooled(raw []byte) bool {
+	size := cap(raw)
+	return size >= leastPooled && size <= mostPooled && size&(size-1) == 0
+}
+
+// unpooled returns the bytes of a buffer so that Recycle does not take them.
+func unpooled(raw []byte) []byte {
+	if Pooled(raw) && len(raw) < cap(raw) {
+		return raw[: len(raw) : cap(raw)-1]
+	}
+	return raw
 }

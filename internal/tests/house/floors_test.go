@@ -26,6 +26,7 @@ const root = "../../.."
 var house = []string{
 	// Helpers and values, which import little or nothing of ours.
 	"internal/testkit/nightly", "internal/testkit/suite", "internal/base/terminal", "internal/base/withhold",
+	"internal/base/warm",
 	"internal/base", "internal/base/profile", "internal/stored", "internal/stored/rules",
 	"internal/keyed/changelog", "internal/stored/meaning",
 	"msgid", "strategy", "decimal", "internal/codec/wire", "internal/codec/shape", "internal/codec/short", "internal/codec/lane", "internal/task/unsaved",

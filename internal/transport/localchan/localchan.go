@@ -85,6 +85,15 @@ type endpoint struct {
 
 // Send implements channel.Endpoint.
 func (e *endpoint) Send(kind channel.Kind, to msgid.Alias, payload []byte) error {
+	return e.send(kind, to, payload, false)
+}
+
+// Lend implements transport.Lender.
+func (e *endpoint) Lend(kind channel.Kind, to msgid.Alias, payload []byte) error {
+	return e.send(kind, to, payload, true)
+}
+
+func (e *endpoint) send(kind channel.Kind, to msgid.Alias, payload []byte, lent bool) error {
 	targets := (*e.t.members.Load())[to]
 	if err := transport.CheckMessage(e.left.Load(), kind, payload, e.t.maxPayload); err != nil {
 		return fmt.Errorf("send %s %s>%s: %w", kind, e.self, to, err)
@@ -94,7 +103,11 @@ func (e *endpoint) Send(kind channel.Kind, to msgid.Alias, payload []byte) error
 	}
 	e.t.meter.Sent(kind, len(payload))
 	for _, target := range targets {
-		target.take(channel.Message{Kind: kind, From: e.self, Payload: transport.Copy(payload)})
+		m := channel.Message{Kind: kind, Lent: lent, From: e.self, Payload: payload}
+		if !lent {
+			m.Payload = transport.Copy(payload)
+		}
+		target.take(m)
 	}
 	return nil
 }

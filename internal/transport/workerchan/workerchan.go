@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/askback/askback/channel"
+	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/msgid"
 )
 
@@ -90,11 +91,23 @@ type endpoint struct {
 
 // Send implements channel.Endpoint.
 func (e *endpoint) Send(kind channel.Kind, to msgid.Alias, payload []byte) error {
+	return e.send(channel.Endpoint.Send, kind, to, payload)
+}
+
+// Lend implements transport.Lender.
+func (e *endpoint) Lend(kind channel.Kind, to msgid.Alias, payload []byte) error {
+	return e.send(transport.Lend, kind, to, payload)
+}
+
+// A way passes a message to an endpoint.
+type way func(channel.Endpoint, channel.Kind, msgid.Alias, []byte) error
+
+func (e *endpoint) send(local way, kind channel.Kind, to msgid.Alias, payload []byte) error {
 	if e.own.Load() == 0 {
 		e.own.learn(payload)
 	}
 	if target := e.t.member(to); target != nil {
-		if err := e.memory.Send(kind, to, payload); err != nil {
+		if err := local(e.memory, kind, to, payload); err != nil {
 			return err
 		}
 		if channel.IsFrame(payload) && !e.publishes(target) {

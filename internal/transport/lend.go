@@ -1,0 +1,20 @@
+package transport
+
+import (
+	"github.com/askback/askback/channel"
+	"github.com/askback/askback/msgid"
+)
+
+// A Lender is a channel.Endpoint that can deliver within its process without a copy.
+type Lender interface {
+	// Lend is Send for a payload that will never change. A receiver may get it as channel.Message.Lent.
+	Lend(kind channel.Kind, to msgid.Alias, payload []byte) error
+}
+
+// Lend lends a payload if the endpoint is a Lender, and else sends it.
+func Lend(e channel.Endpoint, kind channel.Kind, to msgid.Alias, payload []byte) error {
+	if l, ok := e.(Lender); ok {
+		return l.Lend(kind, to, payload)
+	}
+	return e.Send(kind, to, payload)
+}
