@@ -84,7 +84,9 @@ func (m *machine) beginAhead(freeze *recovery.Action) {
 		again, once = smallDelta, a.position
 	}
 	a.chainBytes += a.waiting + again
-	old := m.Now >= a.fullAt+m.SnapshotEvery/2 && a.chainBytes >= 2*m.RetainedBytes+once
+	// A short chain takes little room, and can wait for a moment when few frames are retained.
+	worth := max(2*m.RetainedBytes, min(16*m.RetainedBytes, m.Window))
+	old := m.Now >= a.fullAt+m.SnapshotEvery/2 && a.chainBytes >= worth+once
 	if freeze.Full || old || a.chainBytes >= m.HardBound || a.increments >= maxIncrements {
 		freeze.Full, a.increments, a.chainBytes, a.fullAt = true, 0, 0, m.Now
 	}

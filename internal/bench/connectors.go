@@ -34,7 +34,7 @@ type connectorsOptions struct {
 
 // What --only and --peers choose from.
 var (
-	connectorGroups = []string{"file", "kafka", "latency", "idle", "memory", "quiet"}
+	connectorGroups = []string{"file", "kafka", "latency", "idle", "memory", "quiet", "trickle"}
 	kafkaPeers      = []string{"flink", "streams"}
 )
 
@@ -57,6 +57,8 @@ var connectorLoads = []struct {
 	{"memory-kafka", "MiB", ordersTrial.memory, "kafka"},
 	{"memory-follow", "MiB", ordersTrial.memory, "follow"},
 	{"quiet-cpu", "ms/s", ordersTrial.quiet, "lines"},
+	{"trickle-memory", "times its input", ordersTrial.trickle, trickleJob},
+	{"trickle-disk", "times its input", ordersTrial.trickle, trickleDiskJob},
 }
 
 var connectorTargets = []target{
@@ -73,6 +75,8 @@ var connectorTargets = []target{
 	{what: "10,000 quiet files, CPU in ms/s", must: 30, goal: 15, needs: []string{"quiet-cpu"}},
 	{what: "10,000 quiet files, KB written a second", must: 50, goal: 25, needs: []string{"quiet-writes"}},
 	{what: "10,000 quiet files, peak in MiB", must: 200, goal: 150, needs: []string{"quiet-memory"}},
+	{what: "300 orders a second, bytes written ÷ input", must: 5, goal: 1, needs: []string{"trickle-memory"}},
+	{what: "the same with state on disk", must: 5, goal: 1, needs: []string{"trickle-disk"}},
 }
 
 // Connectors are the results of askback bench connectors.
@@ -123,8 +127,9 @@ It prints the median of all rounds, and their range.
   idle      processor time of a job without input: Kafka, followed files, JetStream
   memory    peak resident memory with a backlog in many partitions, and in many followed files
   quiet     processor time, writes and memory with 10,000 followed files that get one line a second in all
+  trickle   bytes written for each byte of input, with windows and keyed state at 300 orders a second
 
-It starts a Kafka on loopback, which needs Java 17 and Maven. The defaults take about 25 minutes, and 6 GB in the
+It starts a Kafka on loopback, which needs Java 17 and Maven. The defaults take about an hour, and 6 GB in the
 temporary directory. Nothing else should run meanwhile. Ctrl-C ends it, and the table shows the rounds so far.
 
 The exit status is 1 if a measurement failed.`,
@@ -136,7 +141,7 @@ The exit status is 1 if a measurement failed.`,
 	fl.StringSliceVar(&o.Only, "only", nil, "the groups to measure: "+strings.Join(connectorGroups, ", ")+" (default: all)")
 	fl.StringSliceVar(&o.Peers, "peers", kafkaPeers, `the peers of group kafka, or "none"`)
 	fl.IntVar(&o.Repeat, "repeat", 3, "how many rounds to make")
-	fl.DurationVar(&o.Duration, "duration", 30*time.Second, "the longest run of group kafka; latency takes a half of it, idle a sixth, and quiet ten times as long")
+	fl.DurationVar(&o.Duration, "duration", 30*time.Second, "the longest run of group kafka; latency takes a half of it, idle a sixth, and quiet and trickle ten times as long")
 	fl.IntVar(&o.Lines, "lines", 3_000_000, "orders of the groups file and memory")
 	fl.IntVar(&o.Records, "records", 20_000_000, "orders of group kafka")
 	fl.IntVar(&o.Partitions, "partitions", 4, "partitions of a topic, and files of group idle")

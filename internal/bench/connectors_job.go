@@ -36,6 +36,8 @@ func (j job) orders() (topology.Topology, error) {
 	case "lines":
 		lines := stream.From(t, "lines", files.Follow(format.Text(), j.Input)).Parallel(j.Parallel)
 		stream.To(lines, "out", files.Write(format.Text(), filepath.Join(j.Output, "lines")))
+	case trickleJob, trickleDiskJob:
+		j.trickle(t)
 	case "jetstream":
 		nc, err := nats.Connect(j.Server) // it ends with the process
 		if err != nil {

@@ -317,9 +317,12 @@ func (s *scan) list(snapshot []byte, full bool) changelog.Needs {
 
 // join returns the snapshot that c commits.
 func (u upload) join(c commit) (data []byte, ok bool) {
-	if len(u.data) == 1 {
+	switch len(u.data) {
+	case 0:
+		data = c.inline
+	case 1:
 		data = u.data[0]
-	} else {
+	default:
 		data = bytes.Join(u.data, nil)
 	}
 	return data, uint64(c.chunks) == uint64(len(u.data)) && c.size == uint64(len(data)) && c.sum == crc32.Checksum(data, castagnoli)

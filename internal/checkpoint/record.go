@@ -143,6 +143,8 @@ type commit struct {
 	first  Pos    // its first chunk; 0: it has none
 	full   bool
 	prev   link // the snapshot that it builds on, unless it is full
+
+	inline []byte // the rest of the body: an increment that has no chunks; see Options.Inline
 }
 
 // A link names a committed snapshot.
@@ -173,7 +175,7 @@ func (c commit) append(dst []byte) []byte {
 }
 
 func parseCommit(body []byte) (c commit, ok bool) {
-	if len(body) != commitSize || body[40] > 1 {
+	if len(body) < commitSize || body[40] > 1 {
 		return c, false
 	}
 	u64 := func(at int) uint64 { return binary.LittleEndian.Uint64(body[at:]) }
@@ -186,5 +188,6 @@ func parseCommit(body []byte) (c commit, ok bool) {
 		first:  Pos(u64(32)),
 		full:   body[40] == 1,
 		prev:   link{recordID{u64(41), u64(49)}, Pos(u64(57)), Pos(u64(65))},
+		inline: body[commitSize:],
 	}, true
 }

@@ -2,6 +2,7 @@ package checkpoint
 
 import (
 	"bytes"
+	"reflect"
 	"testing"
 
 	"github.com/askback/askback/msgid"
@@ -52,14 +53,15 @@ func TestRecord(t *testing.T) {
 func TestCommit(t *testing.T) {
 	want := commit{upload: 1, chunks: 2, sum: 3, size: 4, after: 5, first: 6, full: false, prev: link{recordID{7, 8}, 9, 10}}
 	for range 2 {
-		got, ok := parseCommit(want.append(nil))
-		if !ok || got != want {
+		want.inline = []byte("increment")
+		got, ok := parseCommit(append(want.append(nil), want.inline...))
+		if !ok || !reflect.DeepEqual(got, want) {
 			t.Fatalf("%+v, %v; want %+v", got, ok, want)
 		}
 		want.full = true
 	}
-	if _, ok := parseCommit(want.append([]byte{0})); ok {
-		t.Fatal("a commit of another size is read")
+	if _, ok := parseCommit(want.append(nil)[:commitSize-1]); ok {
+		t.Fatal("a commit that is cut short is read")
 	}
 }
 

@@ -17,6 +17,7 @@ type Upload struct {
 	id     uint64
 	full   bool
 	parts  [][]byte // the rest
+	inline [][]byte // all parts, if the commit record holds them
 	chunks uint32
 	sum    uint32
 	size   uint64
@@ -41,6 +42,9 @@ func (w *Writer) Begin(parts [][]byte, full bool) *Upload {
 	}
 	w.number++
 	w.upload = &Upload{w: w, id: w.number, full: full, parts: append([][]byte(nil), parts...), after: w.after, keep: w.next}
+	if !full && w.opt.Inline {
+		w.upload.inlineIfSmall()
+	}
 	if full {
 		var snapshot []byte
 		if w.files.used { // else it lists none, and may be large
@@ -49,6 +53,21 @@ func (w *Writer) Begin(parts [][]byte, full bool) *Upload {
 		w.upload.needs, _ = w.opt.needs(snapshot, w.line)
 	}
 	return w.upload
+}
+
+// inlineIfSmall moves the whole snapshot to its commit record, if that has room for it.
+func (u *Upload) inlineIfSmall() {
+	size := 0
+	for _, part := range u.parts {
+		size += len(part)
+	}
+	if overhead+commitSize+size > u.w.opt.MaxRecord {
+		return
+	}
+	for _, part := range u.parts {
+		u.sum = crc32.Update(u.sum, castagnoli, part)
+	}
+	u.inline, u.parts, u.size = u.parts, nil, uint64(size)
 }
 
 // Step appends the next record, and reports whether the snapshot is committed now. Determinant records may be appended
@@ -117,7 +136,8 @@ func (u *Upload) commit(ctx context.Context) error {
 			c.prev = w.chain
 		}
 		u.tried = true
-		if _, err := w.put(ctx, kindCommit, u.keep, c.append(nil)); err != nil {
+		body := append([][]byte{c.append(nil)}, u.inline...)
+		if _, err := w.put(ctx, kindCommit, u.keep, body...); err != nil {
 			return err
 		}
 	}
@@ -129,6 +149,6 @@ func (u *Upload) commit(ctx context.Context) error {
 	w.chain = link{id: at.id, pos: at.pos, first: cmp.Or(u.first, at.pos)}
 	w.keep = u.keep
 	w.after, w.next = at.count, at.pos+1
-	w.upload, u.done, u.parts = nil, true, nil
+	w.upload, u.done, u.parts, u.inline = nil, true, nil, nil
 	return nil
 }

@@ -241,7 +241,7 @@ func (w *World) incarnate(s *slot) (*instance, error) {
 		w.writer++
 		power := w.power
 		writer, h, err := w.begin(s, in, checkpoint.Options{
-			AtLeast: max(s.last, w.above) + 1, MaxRecord: w.scenario.Settings.MaxRecord, ID: w.writer,
+			AtLeast: max(s.last, w.above) + 1, MaxRecord: w.scenario.Settings.MaxRecord, ID: w.writer, Inline: true,
 			Pause: func(context.Context, int) error {
 				if w.power != power || in.dead || w.result.over() {
 					return errGone

@@ -71,8 +71,8 @@ type Config struct {
 	// Stopwatch returns the time since some moment, by which the operator's runs are timed; see
 	// recovery.Flow. Default: they are not, and only bytes fill a window.
 	Stopwatch func() time.Duration
-	// SmallState is the size of keyed state, in bytes, below which every snapshot is full. Default 64 KiB; a
-	// negative one never is.
+	// SmallState is the size of a snapshot, in bytes, below which it counts as cheap. Default 64 KiB. With a
+	// negative one even tiny keyed state is stored in increments.
 	SmallState int
 	// LargeState is the size of keyed state in memory, in bytes, from which it is stored in files: see
 	// package changelog. Default 16 MiB. FileSize is changelog.Options.FileSize.

@@ -145,25 +145,38 @@ func (d *snapshots) freezeKeyed(full bool, own []byte) bool {
 	if d.files == nil && d.fileEnv != nil && !d.cfg.Rules.StateInSnapshots() && (*keyed.Store)(d.store).Weigh() >= d.cfg.LargeState {
 		d.toFiles()
 	}
-	if d.files != nil {
-		return d.files.Freeze(full || d.chain >= maxManifests || !d.store.Used())
+	ahead := d.source.logsAhead()
+	if d.files != nil && d.store.Used() {
+		return d.files.Freeze(full || d.wantsFullManifest())
 	}
-	switch ahead := d.source.logsAhead(); {
+	switch {
 	case d.large(own):
 		full = full || d.last.deltas > len(own) || !ahead && d.wantsFull()
 	case d.mostlyFrames():
 		full = full || d.framesWantFull()
 	case !ahead: // else the snapshot is mostly frames, and the machine decides
-		full = full || d.store.Size() < d.cfg.SmallState || d.wantsFull()
+		full = full || d.store.Size() < min(d.cfg.SmallState, tinyState) || d.wantsFull()
 	case len(own) > recovery.LargePosition: // the machine counts on deltas
 		full = full || d.chain*len(own) >= 2*d.machine.Status().Retained
+	}
+	if d.files != nil {
+		return d.files.Freeze(full)
 	}
 	d.store.Begin(full)
 	return full
 }
 
-// maxManifests is maxChain for state in files. There a full snapshot only lists them.
-const maxManifests = 8
+// tinyState is the size of keyed state, in bytes, below which an increment would save nothing.
+const tinyState = 4 << 10
+
+// leastManifests is the shortest chain of a task with state in files. There a full snapshot only lists them.
+const leastManifests = 8
+
+// wantsFullManifest is wantsFull for such a task. A full snapshot also has the changes that are too few for a file.
+// Under light load those of many increments are such, so it waits until as much else has been written.
+func (d *snapshots) wantsFullManifest() bool {
+	return d.chain >= maxChain || d.chain >= leastManifests && d.sinceFull >= d.lastFull
+}
 
 // workOnFiles goes on with the changelog or a base. It reports whether there was work.
 func (d *snapshots) workOnFiles() bool {

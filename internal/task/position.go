@@ -13,8 +13,8 @@ import (
 	"github.com/askback/askback/internal/stored"
 )
 
-// A lastOwn is the core's part of a spout's newest snapshot, if that is large: a position has all
-// partitions, and few of them move. An increment then holds only a delta, behind stored.CoreDelta.
+// A lastOwn is the core's part of a spout's newest snapshot, if increments hold only a delta of it, behind
+// stored.CoreDelta. A position has all partitions, and few of them move.
 type lastOwn struct {
 	own    []byte
 	spare  func() *[]byte // held weakly; they take turns, so that a snapshot seldom leaves garbage
@@ -32,7 +32,13 @@ func (l *lastOwn) buffer() []byte {
 	return nil
 }
 
-// large reports whether increments hold deltas of own.
+// inDeltas reports whether increments hold deltas of own. A spout that logs ahead has an increment for every few
+// records, so even a small own would be most of it.
+func (d *snapshots) inDeltas(own []byte) bool {
+	return d.large(own) || d.source.logsAhead() && !d.cfg.Rules.WholePositions()
+}
+
+// large reports whether own is so large that its changes decide when a snapshot is full.
 func (d *snapshots) large(own []byte) bool {
 	return d.op.spout != nil && len(own) > recovery.LargePosition && !d.cfg.Rules.WholePositions()
 }
@@ -42,7 +48,10 @@ func (l *lastOwn) next(own []byte, full bool) []byte {
 	was := l.own
 	if l.own, l.spare = own, weak.Make(new(was[:0])).Value; full || was == nil {
 		l.deltas = 0
-		return pack(own) // a copy, since own is large
+		if len(own) <= recovery.LargePosition {
+			return slices.Clone(own) // its buffer is used again
+		}
+		return pack(own)
 	}
 	part := pack(delta.Append([]byte{stored.CoreDelta}, was, own))
 	l.deltas += len(part)

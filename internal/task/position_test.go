@@ -36,6 +36,23 @@ func TestLargePositionsAreStoredSmall(t *testing.T) {
 	}
 }
 
+// A spout that logs ahead stores a small position with every few records.
+func TestSmallPositionsAreStoredAsChanges(t *testing.T) {
+	var last lastOwn
+	var restored []byte
+	var parts [][]byte
+	moved := []int{1 << 30, 19, 18, 18, 17}
+	for i, nth := range moved {
+		parts = append(parts, last.next(table(last.buffer(), 20, nth), i == 0))
+	}
+	for i, part := range parts { // no later snapshot has overwritten it
+		restored = must.Get(ownAfter(restored, part))
+		if want := table(nil, 20, moved[i]); !bytes.Equal(restored, want) || i > 0 && len(part) > len(want)/5 {
+			t.Fatalf("snapshot %d has %d bytes, and restores %q", i, len(part), restored)
+		}
+	}
+}
+
 func TestDamagedPackingIsRefused(t *testing.T) {
 	whole := pack(table(nil, 20_000, 2))
 	for _, damaged := range [][]byte{whole[:len(whole)-1], {stored.Packed, 0}, {stored.Packed, 5, 0xff, 0xff, 0xff, 0xff, 0x07}, {stored.Packed, 2, 9, 0}} {

@@ -37,6 +37,8 @@ type snapshots struct {
 	committed bool     // see Core.HasSnapshot
 	chain     int      // snapshots since the last full one, that one included
 	added     int      // bytes of the increments among them
+	sinceFull int      // the same with those of files
+	lastFull  int      // bytes of that one
 	exports   int      // how many are under way
 	last      lastOwn
 
@@ -103,11 +105,11 @@ func (d *snapshots) freeze(full bool) {
 	}
 	d.findUnsaved()
 	if full = d.freezeKeyed(full || d.chain == 0, own); full {
-		d.chain, d.added = 0, 0
+		d.chain, d.added, d.sinceFull = 0, 0, 0
 	}
 	d.capture = &capture{full: full, began: d.now, own: own, position: d.source.releasable(own[at:])}
 	d.capture.runs, d.capture.epoch = d.reads.runs, (*keyed.Store)(d.store).Epoch()
-	if d.large(own) {
+	if d.inDeltas(own) {
 		d.capture.own = d.last.next(own, full)
 	} else {
 		d.last = lastOwn{}
@@ -166,7 +168,7 @@ func (d *snapshots) storeCapture() {
 		return
 	}
 	machine := d.machine.Capture(nil, s.full)
-	if d.source.captured(machine); d.last.own != nil {
+	if d.source.captured(machine); len(d.last.own) > recovery.LargePosition {
 		machine = pack(machine)
 	}
 	s.size = len(s.own) + len(machine) + len(s.keyed)
@@ -206,6 +208,9 @@ func (d *snapshots) stored(kept int) {
 	d.durable.Took += time.Duration(d.now-d.capture.began) * time.Millisecond
 	if d.chain++; !d.capture.full {
 		d.added += d.capture.size
+		d.sinceFull += d.capture.size + d.filed
+	} else {
+		d.lastFull = d.capture.size
 	}
 	d.lastSnapshot, d.filed = d.capture.size+d.filed, 0
 	d.measureFiles()

@@ -14,13 +14,21 @@ import (
 )
 
 // probe is how many bytes must agree for the comparison to go on behind a difference. It is more
-// than a row of a table has in common with its neighbours.
-const probe = 512
+// than a row of a table has in common with its neighbours. A short text has few rows, and needs less.
+const (
+	probe      = 512
+	shortProbe = 16
+	shortText  = 16 * probe
+)
 
 // Append appends the delta that turns was into now.
 func Append(dst, was, now []byte) []byte {
+	agree := probe
+	if len(now) <= shortText {
+		agree = shortProbe
+	}
 	for from := 0; len(now) > 0; {
-		fresh, at := resync(was, from, now)
+		fresh, at := resync(was, from, now, agree)
 		same := common(was[at:], now[fresh:])
 		dst = append(binary.AppendUvarint(dst, uint64(fresh)), now[:fresh]...)
 		dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(at)), uint64(same))
@@ -31,7 +39,7 @@ func Append(dst, was, now []byte) []byte {
 
 // resync returns how many bytes of now come before a piece that was has too, and where that is. It
 // looks ever further from the offset up to which the texts have agreed.
-func resync(was []byte, from int, now []byte) (fresh, at int) {
+func resync(was []byte, from int, now []byte, probe int) (fresh, at int) {
 	for skip := 16; skip+probe <= len(now); skip *= 2 {
 		low, high := max(0, from-4*skip), min(len(was), from+16*skip+probe)
 		if i := bytes.Index(was[low:high], now[skip:skip+probe]); i >= 0 {

@@ -18,6 +18,7 @@ import (
 var writerCases = []testCase{
 	{"first start and restart", restart}, {"the name of a run", runNames},
 	{"history", history},
+	{"inline increments", inlineIncrements},
 	{"lost answers", lostAnswers},
 	{"gives up", givesUp},
 	{"full log", fullLog},

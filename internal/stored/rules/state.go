@@ -28,3 +28,7 @@ func (r Rules) WholePositions() bool { return r.upTo(Sixth) }
 // LogsReads reports whether a task records how far readers have seen its state. Up to format 7 a record
 // of determinants had no such entry, so readers wait for a snapshot.
 func (r Rules) LogsReads() bool { return !r.upTo(Seventh) }
+
+// InlinesIncrements reports whether a small increment is one entry of the task log. Release 0.3 would take that for
+// a damaged one.
+func (r Rules) InlinesIncrements() bool { return !r.upTo(Seventh) }
