@@ -31,6 +31,7 @@ func (m *machine) askForHoles(in *input) {
 		}
 	}
 	in.asked = in.asked.Union(fresh)
+	m.Turns.Active.Add(in.Index)
 	m.ask(in, fresh)
 }
 

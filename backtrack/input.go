@@ -32,6 +32,11 @@ type input struct {
 	limit   msgid.Seq
 }
 
+// quiet reports whether the input need not be in recovery.Active.
+func (in *input) quiet() bool {
+	return in.Ready.Len() == 0 && in.Ahead.Len() == 0 && len(in.asked) == 0
+}
+
 // hello reports to the source where this incarnation was restored (R3). It is repeated much sooner than an ASK: the answer is
 // only a mark, and the first one may be lost between NATS servers that do not know the subscription yet. When a wide job
 // starts, all its channels do this at once, and answers take longer.
@@ -56,6 +61,7 @@ func (m *machine) onFrame(in *input, f channel.Frame, replay bool) {
 		return
 	}
 	m.heardFrom(in, f.Incarnation)
+	m.Turns.Active.Add(in.Index)
 	if replay {
 		m.Account.CountReplayed(uint64(f.Count))
 	} else {

@@ -46,6 +46,7 @@ type machine struct {
 func New(cfg recovery.Config, history recovery.History) (recovery.Machine, error) {
 	m := &machine{trial: trial{number: cfg.Trial}}
 	m.in, m.out = recovery.Init[input, output](&m.Core, cfg, history.Incarnation)
+	m.Turns.Active = recovery.NewActive(len(m.in))
 	interleaves := len(m.in) > 1 || m.Timers
 	m.determinants.turns = m.Pessimism == recovery.Optimistic && interleaves && cfg.Bug != bugs.NoDeterminants
 	if err := m.restore(history); err != nil {
@@ -350,7 +351,7 @@ func (m *machine) signalTarget(out *output, sig channel.Signal) {
 	m.Do.Add(m.ToTarget(out.Index, sig))
 }
 
-// Status implements recovery.Machine. It looks at every channel, and callers ask for it several times between two steps.
+// Status implements recovery.Machine. It looks at every active input, and callers ask for it several times between two steps.
 func (m *machine) Status() *recovery.Status {
 	s := &m.Account
 	if m.current {
@@ -371,14 +372,18 @@ func (m *machine) Status() *recovery.Status {
 	s.Wake = m.wake()
 	s.Queued, s.Waiting, s.Unconsumed, s.Holders = 0, 0, nil, m.holders()
 	s.Seen = m.appendSeen(s.Seen[:0])
-	for i := range m.in {
+	for i := range m.Turns.Active.All() {
 		in := &m.in[i]
 		if len(in.asked) > 0 {
 			s.Waiting += in.Holes().Intersect(in.asked).Count()
 		}
-		if s.Queued += in.Queued(); m.parked {
-			s.Unconsumed = append(s.Unconsumed, in.Ready.All())
+		s.Queued += in.Queued()
+		if in.quiet() {
+			m.Turns.Active.Remove(i)
 		}
+	}
+	for i := 0; m.parked && i < len(m.in); i++ {
+		s.Unconsumed = append(s.Unconsumed, m.in[i].Ready.All())
 	}
 	return s
 }

@@ -64,8 +64,13 @@ func (m *machine) recountAll() {
 	}
 }
 
-// Check looks at every output, and returns an error if the machine has miscounted them. It is for simulators.
+// Check looks at every channel, and returns an error if the machine has miscounted them. It is for simulators.
 func (m *machine) Check() error {
+	for i := range m.in {
+		if in := &m.in[i]; !in.quiet() && !m.Turns.Active.Has(in.Index) {
+			return fmt.Errorf("backtrack: %v takes %v for quiet", m.Self, in.Port.ID)
+		}
+	}
 	var all standings
 	retained := uint64(0)
 	for o := range m.out {

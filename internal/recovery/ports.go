@@ -39,6 +39,7 @@ type Turns struct {
 	Held func(in int) bool // whether an input must wait although it is ready; nil: none does
 	// Lagging returns the input that the others wait for, or Oldest, or -1. It has every other turn. May be nil.
 	Lagging func() int
+	Active  Active   // has each input that is ready; nil: any may be
 	inlets  []*Inlet // of the inputs
 	next    int
 	extra   bool // the last turn was such a one
@@ -63,7 +64,11 @@ func Next[T any](t *Turns, inputs []T, ready func(*T) bool) *T {
 		t.extra = false
 	}
 	for k := range inputs {
-		if i := (t.next + k) % len(inputs); may(i) {
+		i := t.next + k
+		if i >= len(inputs) {
+			i -= len(inputs)
+		}
+		if (t.Active == nil || t.Active.Has(Input(i))) && may(i) {
 			t.next = i + 1
 			return &inputs[i]
 		}
