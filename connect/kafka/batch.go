@@ -39,6 +39,7 @@ const (
 	controlBit       = 0x20
 
 	runOverhead = 64
+	largePart   = 4 // see unpack
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -52,9 +53,14 @@ type unpacked struct {
 }
 
 // unpack returns the runs from an offset on that fit into room bytes, and at least one record. What
-// is left out must be fetched again. The runs do not refer to the response, which is that of many
-// partitions. With an error it returns those before the faulty batch.
-func unpack(p *kmsg.FetchResponseTopicPartition, from int64, room int, d kgo.Decompressor) (u unpacked, err error) {
+// is left out must be fetched again. With an error it returns those before the faulty batch.
+//
+// Response is the size of all partitions' batches. A run that refers to the response keeps all of that in memory. So it
+// is a copy, unless the partition fits into the room and is a large part of the response.
+func unpack(
+	p *kmsg.FetchResponseTopicPartition, from int64, room, response int, d kgo.Decompressor,
+) (u unpacked, err error) {
+	inPlace := len(p.RecordBatches) <= room && len(p.RecordBatches) >= response/largePart
 	u.growth = 1
 	aborts := newAborts(p.AbortedTransactions)
 	for rest := p.RecordBatches; len(rest) > magicAt && u.size < room; {
@@ -94,8 +100,10 @@ func unpack(p *kmsg.FetchResponseTopicPartition, from int64, room int, d kgo.Dec
 			if cut, err = r.trim(from, room); err != nil {
 				return u, damaged(from, err)
 			}
-			if codec == kgo.CodecNone || len(r.records) < whole {
+			if codec == kgo.CodecNone && !inPlace || len(r.records) < whole {
 				r.records = bytes.Clone(r.records)
+			} else if codec == kgo.CodecNone {
+				r.records = slices.Clip(r.records)
 			}
 		}
 		r.size = cap(r.records) + runOverhead
@@ -150,28 +158,55 @@ type rawRecord struct {
 
 // pop takes the first record off the run, unless it is malformed.
 func (r *run) pop(into *rawRecord) bool {
-	length, n := kbin.Varint(r.records)
-	if n <= 0 || length < 0 || int(length) > len(r.records)-n {
+	length, at := varintAt(r.records, 0)
+	if length < 1 || length > int64(len(r.records)-at) {
 		return false
 	}
-	b := kbin.Reader{Src: r.records[n : n+int(length)]}
-	b.Int8() // attributes, which are not in use
-	into.millis = r.millis
-	if delta := b.Varlong(); !r.appended {
-		into.millis += delta
+	b := r.records[:at+int(length)]
+	millis, at := varintAt(b, at+1) // behind the attributes, which are not in use
+	offset, at := varintAt(b, at)
+	into.key, at = bytesAt(b, at)
+	into.value, at = bytesAt(b, at)
+	into.headers = b[min(at, len(b)):]
+	headers, at := varintAt(b, at)
+	for ; headers > 0 && at <= len(b); headers-- {
+		_, at = bytesAt(b, at)
+		_, at = bytesAt(b, at)
 	}
-	into.offset = r.base + int64(b.Varint())
-	into.key, into.value = b.VarintBytes(), b.VarintBytes()
-	into.headers = b.Src
-	for range b.VarintArrayLen() {
-		b.VarintBytes()
-		b.VarintBytes()
-	}
-	if !b.Ok() || into.offset < r.base || into.offset >= r.next {
+	if at > len(b) || offset < 0 || offset >= r.next-r.base {
 		return false
 	}
-	r.records = r.records[n+int(length):]
+	into.offset, into.millis = r.base+offset, r.millis
+	if !r.appended {
+		into.millis += millis
+	}
+	r.records = r.records[len(b):]
 	return true
+}
+
+// varintAt returns the number at an offset of b, and the offset behind it. That is beyond len(b) if there is none.
+func varintAt(b []byte, at int) (int64, int) {
+	var zigzag uint64
+	for shift := uint(0); at < len(b) && shift < 64; shift += 7 {
+		zigzag |= uint64(b[at]&0x7f) << shift
+		if at++; b[at-1] < 0x80 {
+			return int64(zigzag>>1) ^ -int64(zigzag&1), at
+		}
+	}
+	return 0, len(b) + 1
+}
+
+// bytesAt is varintAt for bytes behind their length. They are nil if that is negative.
+func bytesAt(b []byte, at int) ([]byte, int) {
+	n, at := varintAt(b, at)
+	switch {
+	case n < 0:
+		return nil, at
+	case n > int64(len(b)-at):
+		return nil, len(b) + 1
+	}
+	end := at + int(n)
+	return b[at:end:end], end
 }
 
 func (r *rawRecord) cloneHeaders(s *slab) []Header {

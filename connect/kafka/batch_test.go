@@ -77,7 +77,7 @@ func TestUnpackAgreesWithFranzGo(t *testing.T) {
 			}
 		}
 		for from < offset {
-			u, err := unpack(&p, from, room, kgo.DefaultDecompressor())
+			u, err := unpack(&p, from, room, len(p.RecordBatches), kgo.DefaultDecompressor())
 			if err != nil || len(u.runs) == 0 || u.size > room+300 {
 				t.Fatalf("at %d: %d runs of %d bytes, %v", from, len(u.runs), u.size, err)
 			}
@@ -94,6 +94,18 @@ func TestUnpackAgreesWithFranzGo(t *testing.T) {
 	})
 }
 
+// A small part of a response must not keep the rest in memory.
+func TestUnpackCopiesASmallPart(t *testing.T) {
+	for others, wantCopy := range map[int]bool{0: false, 10_000: true} {
+		b := appendTestBatch(nil, kmsg.RecordBatch{}, kmsg.Record{Value: []byte("some value")})
+		u, err := unpack(&kmsg.FetchResponseTopicPartition{RecordBatches: b}, 0, 1000, len(b)+others, kgo.DefaultDecompressor())
+		clear(b)
+		if err != nil || strings.Contains(string(u.runs[0].records), "some value") != wantCopy {
+			t.Errorf("beside %d other bytes: %+v, %v; want a copy: %v", others, u.runs, err, wantCopy)
+		}
+	}
+}
+
 func TestUnpackRefuses(t *testing.T) {
 	for want, spoil := range map[string]func([]byte){
 		"checksum is wrong":    func(b []byte) { b[len(b)-2]++ },
@@ -102,7 +114,7 @@ func TestUnpackRefuses(t *testing.T) {
 	} {
 		b := appendTestBatch(nil, kmsg.RecordBatch{}, kmsg.Record{Value: []byte("some value")})
 		spoil(b)
-		_, err := unpack(&kmsg.FetchResponseTopicPartition{RecordBatches: b}, 0, 1000, kgo.DefaultDecompressor())
+		_, err := unpack(&kmsg.FetchResponseTopicPartition{RecordBatches: b}, 0, 1000, len(b), kgo.DefaultDecompressor())
 		if !bolt.IsOutage(err) && !bolt.IsPermanent(err) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)
 		}
@@ -117,7 +129,8 @@ func FuzzUnpack(f *testing.F) {
 			b[checkedFrom+1] &^= codecBits
 			sealTestBatch(b)
 		}
-		u, _ := unpack(&kmsg.FetchResponseTopicPartition{RecordBatches: b}, int64(from), 1+int(room), kgo.DefaultDecompressor())
+		p := &kmsg.FetchResponseTopicPartition{RecordBatches: b}
+		u, _ := unpack(p, int64(from), 1+int(room), len(b), kgo.DefaultDecompressor())
 		for _, run := range u.runs {
 			if run.next <= int64(from) {
 				t.Errorf("a run ends at %d, and is asked for from %d", run.next, from)

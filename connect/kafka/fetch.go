@@ -249,7 +249,7 @@ func (b *fetcher) distribute(resp *kmsg.FetchResponse, asks []ask, spare int) {
 	for _, a := range asks {
 		b.asked[key(a.id.topic, a.topic, a.id.number)] = a
 	}
-	now := time.Now()
+	now, response := time.Now(), batchBytes(resp)
 	for _, t := range resp.Topics {
 		for i := range t.Partitions {
 			p := &t.Partitions[i]
@@ -260,7 +260,7 @@ func (b *fetcher) distribute(resp *kmsg.FetchResponse, asks []ask, spare int) {
 			}
 			delete(b.asked, k)
 			from := a.next
-			b.deliver(a.feed, p, now)
+			b.deliver(a.feed, p, response, now)
 			// Only the first partition of a response gets a batch that is larger than it asked for.
 			if a.next == from && from < p.LastStableOffset && a.bytes <= spare {
 				a.batch = min(max(a.batch, 4*a.bytes), maxResponse)
@@ -278,7 +278,17 @@ func (b *fetcher) distribute(resp *kmsg.FetchResponse, asks []ask, spare int) {
 	clear(b.asked)
 }
 
-func (b *fetcher) deliver(f *feed, p *kmsg.FetchResponseTopicPartition, now time.Time) {
+// batchBytes returns the size of all batches in a response.
+func batchBytes(resp *kmsg.FetchResponse) (n int) {
+	for _, t := range resp.Topics {
+		for i := range t.Partitions {
+			n += len(t.Partitions[i].RecordBatches)
+		}
+	}
+	return n
+}
+
+func (b *fetcher) deliver(f *feed, p *kmsg.FetchResponseTopicPartition, response int, now time.Time) {
 	var got unpacked
 	err := kerr.ErrorForCode(p.ErrorCode)
 	if err == nil && len(p.RecordBatches) > 0 {
@@ -286,7 +296,7 @@ func (b *fetcher) deliver(f *feed, p *kmsg.FetchResponseTopicPartition, now time
 		share := b.share()
 		room := max(share, min(bufferBytes/b.tasks-b.buffered, 4*maxShare))
 		b.mu.Unlock()
-		got, err = unpack(p, f.next, room, b.decompressor)
+		got, err = unpack(p, f.next, room, response, b.decompressor)
 		if f.batch = got.largest; len(got.runs) > 0 {
 			f.next, f.served, f.growth = got.runs[len(got.runs)-1].next, b.round, got.growth
 		}

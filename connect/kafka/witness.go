@@ -118,6 +118,6 @@ func (c *cursor) fetchOne(ctx context.Context, l leader, offset int64) (firstBat
 	if err != nil {
 		return firstBatch{}, err
 	}
-	u, err := unpack(&got, offset, 1, c.decompressor)
+	u, err := unpack(&got, offset, 1, len(got.RecordBatches), c.decompressor)
 	return firstBatch{u.runs, got.HighWatermark}, err
 }
