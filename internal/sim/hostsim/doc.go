@@ -1,7 +1,7 @@
 // Package hostsim counts the messages and the memory of a job on many hosts, for the sizing guide
 // (docs/guides/production.md).
 //
-//	go test ./internal/sim/hostsim -run NONE -bench Hosts -benchtime 1x   # some minutes
+//	go test ./internal/sim/hostsim -run NONE -bench Hosts -benchtime 1x -timeout 20m
 //
 // Half of the tasks are sources, which send numbers by key to the other half. Each host has one worker with ten tasks.
 // The task cores, the recovery machines and the workers' transports are those of production. The clock, the network and
