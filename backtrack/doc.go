@@ -139,8 +139,8 @@
 //
 //   - C1: a snapshot holds positions and checksums of all channels, the operator's state, and the retained frames. It
 //     covers all consumed tuples. None is taken while the operator runs, or while recorded determinants are repeated.
-//   - C2: when it is durable, and not before, the inputs' positions are ACKed as stable. A quiet channel, whose source knows
-//     that all is stable, gets no ACK.
+//   - C2: when it is durable, and not before, the inputs' positions are ACKed as stable. A quiet channel, whose
+//     source knows that all is stable, gets no ACK.
 //   - C3: snapshots run as a wave against the stream: sinks begin, a task follows its targets. So nearly all that a
 //     task has emitted is stable by then, and its snapshot stays small. An idle task whose input and output are stable has no wave.
 //   - C4: a snapshot may be an increment to the one before. (Of keyed state: package state.)

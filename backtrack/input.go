@@ -38,8 +38,8 @@ func (in *input) quiet() bool {
 }
 
 // hello reports to the source where this incarnation was restored (R3). It is repeated much sooner than an ASK: the answer is
-// only a mark, and the first one may be lost between NATS servers that do not know the subscription yet. When a wide job
-// starts, all its channels do this at once, and answers take longer.
+// only a mark, and the first one may be lost between NATS servers that do not know the subscription yet.
+// When a wide job starts, all its channels do this at once, and answers take longer.
 func (m *machine) hello(in *input) {
 	in.helloDelay = max(in.helloDelay, m.RetryEvery/16)
 	if m.Incarnation == 1 {

@@ -351,7 +351,8 @@ func (m *machine) signalTarget(out *output, sig channel.Signal) {
 	m.Do.Add(m.ToTarget(out.Index, sig))
 }
 
-// Status implements recovery.Machine. It looks at every active input, and callers ask for it several times between two steps.
+// Status implements recovery.Machine. It looks at every active input, and callers ask for it several times
+// between two steps.
 func (m *machine) Status() *recovery.Status {
 	s := &m.Account
 	if m.current {

@@ -34,7 +34,7 @@ var (
 // ErrOutside is returned by Frame.Cut for sequence numbers that the frame does not hold.
 var ErrOutside = errors.New("sequence numbers outside the frame")
 
-// Flags of a frame belong to the recovery strategy. Only barrier sets them.
+// Flags of a frame belong to the recovery strategy. Barrier and backtrack set them.
 type Flags uint8
 
 // A Header names the items of a frame, and their channel.

@@ -26,8 +26,8 @@ func TestBenchConnectors(t *testing.T) {
 		t.Fatal(err)
 	}
 	var r bench.Connectors
-	if err := json.Unmarshal([]byte(out), &r); err != nil || len(r.Figures) != 15 {
-		t.Errorf("want the figures of 15 measurements: %v\n%s", err, out)
+	if err := json.Unmarshal([]byte(out), &r); err != nil || len(r.Figures) != 17 {
+		t.Errorf("want the figures of 17 measurements: %v\n%s", err, out)
 	}
 }
 

@@ -58,11 +58,18 @@ func TestBacklogTakesLittleMemory(t *testing.T) {
 	const partitions, records, size = 1000, 400, 1000
 	b := kafkatest.Fake(t, kafkatest.Options{})
 	topic := fillBacklog(t, b, partitions, records, size, kgo.ZstdCompression())
+	// A collection keeps all that is allocated while it runs. So it is repeated until the fetchers have filled their
+	// buffers, and stand still.
 	live := func() int64 {
-		var m runtime.MemStats
-		runtime.GC()
-		runtime.ReadMemStats(&m)
-		return int64(m.HeapAlloc + m.StackInuse)
+		var before, after runtime.MemStats
+		for {
+			runtime.ReadMemStats(&before)
+			runtime.GC()
+			runtime.ReadMemStats(&after)
+			if after.TotalAlloc-before.TotalAlloc < 1<<20 {
+				return int64(after.HeapAlloc + after.StackInuse)
+			}
+		}
 	}
 	before, most, next := live(), int64(0), make([]int64, partitions)
 	n := 0

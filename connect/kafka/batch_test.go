@@ -98,7 +98,8 @@ func TestUnpackAgreesWithFranzGo(t *testing.T) {
 func TestUnpackCopiesASmallPart(t *testing.T) {
 	for others, wantCopy := range map[int]bool{0: false, 10_000: true} {
 		b := appendTestBatch(nil, kmsg.RecordBatch{}, kmsg.Record{Value: []byte("some value")})
-		u, err := unpack(&kmsg.FetchResponseTopicPartition{RecordBatches: b}, 0, 1000, len(b)+others, kgo.DefaultDecompressor())
+		p := &kmsg.FetchResponseTopicPartition{RecordBatches: b}
+		u, err := unpack(p, 0, 1000, len(b)+others, kgo.DefaultDecompressor())
 		clear(b)
 		if err != nil || strings.Contains(string(u.runs[0].records), "some value") != wantCopy {
 			t.Errorf("beside %d other bytes: %+v, %v; want a copy: %v", others, u.runs, err, wantCopy)

@@ -10,7 +10,8 @@
 //   - A determinant record holds outcomes that a replay could not repeat: from which channel a task consumed, which time it
 //     read. This package does not interpret it.
 //   - A snapshot is uploaded in chunks, and counts when its commit record is in the log. It is full, or an increment
-//     on the snapshot before: a full one and the increments on it are a chain. A small increment is all in its commit record.
+//     on the snapshot before: a full one and the increments on it are a chain. A small increment is all in its
+//     commit record.
 //   - A History is the part of the log that a new incarnation restores: the newest chain, and the determinant records
 //     behind it.
 //   - A file is a part of large keyed state, which snapshots list (package changelog). It has entries of its own in the

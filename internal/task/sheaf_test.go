@@ -90,7 +90,8 @@ func TestSheafChangesNoFrame(t *testing.T) {
 			step(got)
 			step(want)
 			if len(got.sealed) != len(want.sealed) || got.pending() != want.pending() {
-				t.Fatalf("seed %d, round %d, step %d: %d sealed, want %d", seed, round, at, len(got.sealed), len(want.sealed))
+				t.Fatalf("seed %d, round %d, step %d: %d sealed, want %d",
+					seed, round, at, len(got.sealed), len(want.sealed))
 			}
 			for i := range got.channels {
 				if a, b := got.next(&got.channels[i]), want.next(&want.channels[i]); a != b {
