@@ -155,7 +155,7 @@ func (d *snapshots) freezeKeyed(full bool, own []byte) bool {
 	case d.mostlyFrames():
 		full = full || d.framesWantFull()
 	case !ahead: // else the snapshot is mostly frames, and the machine decides
-		full = full || d.store.Size() < min(d.cfg.SmallState, tinyState) || d.wantsFull()
+		full = full || d.store.Size() < d.cfg.SmallState/tinyShare || d.wantsFull()
 	case len(own) > recovery.LargePosition: // the machine counts on deltas
 		full = full || d.chain*len(own) >= 2*d.machine.Status().Retained
 	}
@@ -166,8 +166,8 @@ func (d *snapshots) freezeKeyed(full bool, own []byte) bool {
 	return full
 }
 
-// tinyState is the size of keyed state, in bytes, below which an increment would save nothing.
-const tinyState = 4 << 10
+// Keyed state is always stored whole below a sixteenth of Config.SmallState, where an increment would save nothing.
+const tinyShare = 16
 
 // leastManifests is the shortest chain of a task with state in files. There a full snapshot only lists them.
 const leastManifests = 8
