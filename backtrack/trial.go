@@ -113,7 +113,7 @@ func (m *machine) tryProof() {
 		}
 	}
 	exhausted := !m.suspended && m.exhausted()
-	if in := m.starved(); in != recovery.NoInput && m.in[in].dry() {
+	if in := m.shortOfRecord(); in != recovery.NoInput {
 		m.Fail(&recovery.ReplayError{
 			Alias: m.Self, Source: m.in[in].Port.ID.Source.Operator,
 			What: fmt.Sprintf("%v had fewer tuples than are recorded", m.in[in].Port.ID),
@@ -151,10 +151,39 @@ func (m *machine) checkRunaway() {
 	}
 }
 
+// lastRunLacks returns the input of a suspended last turn and where that turn ends, if not all of it has come; else nil.
+// Such a task repeats no more, but is not proven before its source has shown that the rest exists.
+func (m *machine) lastRunLacks() (*input, msgid.Seq) {
+	if !m.inLastRun() {
+		return nil, 0
+	}
+	e := m.determinants.replay[0]
+	in := &m.in[e.input]
+	if end := in.Consumed + msgid.Seq(e.value); in.Accepted < end {
+		return in, end
+	}
+	return nil, 0
+}
+
+// shortOfRecord returns an input whose source cannot repeat it as far as the record needs, or NoInput.
+func (m *machine) shortOfRecord() recovery.Input {
+	if in := m.starved(); in != recovery.NoInput && m.in[in].dry() {
+		return in
+	}
+	if in, end := m.lastRunLacks(); in != nil && in.limited && in.limit < end {
+		return in.Index
+	}
+	return recovery.NoInput
+}
+
 // unproven reports whether a task on trial has yet to repeat its record, or what a target holds of it.
 func (m *machine) unproven() bool {
 	proven := func(out *output) bool { return out.verified && out.have == 0 }
-	return m.trial.on() && (!recovery.All(m.out, proven) || m.repeating() || m.Stage == recovery.StageFailed)
+	if !m.trial.on() {
+		return false
+	}
+	lacking, _ := m.lastRunLacks()
+	return !recovery.All(m.out, proven) || m.repeating() || lacking != nil || m.Stage == recovery.StageFailed
 }
 
 // onPassed ends the trial. Peers may have learnt of that sooner, and were not heard since, so every channel is brought up to date.

@@ -59,3 +59,16 @@ func TestPortionsInDeploys(t *testing.T) {
 		t.Errorf("in %d runs: %+v", n, got)
 	}
 }
+
+// A changed source emits one tuple fewer than its target has recorded, and that is suspended in its last recorded turn.
+// The trial must not pass.
+func TestSuspendedLastTurnIsNoProof(t *testing.T) {
+	const scenario = `{"seed":12,"shape":"ticking","form":"fused","strategy":"backtrack","faults":"drop,duplicate,reorder,` +
+		`corrupt,late,crash,pair,restoring,zombie,lost_answer,full,partition,slow,poison,panic,clock,drain,` +
+		`change","steps":1107,"tuples":40,"settings":{"fault_rate":4,"frame_size":200,"max_record":655,` +
+		`"sync_lag":0,"small_state":-1,"cost":16,"portion":1,"memory":true,"window":300,"soft_bound":1127,` +
+		`"hard_bound":1627,"snapshot_every":7,"retry_every":2,"retry_max":4,"mark_every":1,"mark_max":1}}`
+	if r := must(Run(must(ParseScenario(scenario)))); r.over() || r.deploys.rejected == 0 {
+		t.Errorf("%v, with %+v", r, r.deploys)
+	}
+}
