@@ -151,3 +151,20 @@ func TestReadyWithoutEnds(t *testing.T) {
 	close(elected)
 	y.readyWith("a", 5000)
 }
+
+// A table's reader ends a transaction each second. So with slow brokers, none of its reads is empty.
+func TestTableIsReadyWithSlowBrokers(t *testing.T) {
+	t.Parallel()
+	b := kafkatest.Fake(t, kafkatest.Options{})
+	topic := b.Topic(1, compact)
+	b.Fake.ControlKey(int16(kmsg.Metadata), func(kmsg.Request) (kmsg.Response, error, bool) {
+		b.Fake.SleepControl(func() { time.Sleep(1100 * time.Millisecond) })
+		return nil, nil, false
+	})
+	top := stream.New("rows")
+	kafka.Table(top, "rows", configOf(b), format.Text(), topic)
+	y := newTally(t, t.TempDir())
+	y.more = []askback.Option{askback.WithJob(&y.job)}
+	y.launch(top)
+	must.Do(t, y.readyWithin(time.Minute))
+}

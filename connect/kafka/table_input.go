@@ -8,6 +8,7 @@ import (
 	"io"
 	"reflect"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/askback/askback/bolt"
@@ -74,7 +75,7 @@ func (l *loader) source() *connect.Source[source.InPlace] {
 			return nil, err
 		}
 		c.news, c.lister.ends = make(chan struct{}, 1), map[partitionID]int64{}
-		return &tableInput{l, c}, nil
+		return &tableInput{loader: l, c: c}, nil
 	})
 }
 
@@ -140,6 +141,14 @@ func (p tablePosition) MarshalJSON() ([]byte, error) {
 type tableInput struct {
 	*loader
 	c *consumer
+	// firstEnd is the offset behind the end of the first transaction since the start; 0 before that.
+	firstEnd atomic.Int64
+}
+
+// startEnd is the capability StartEnd. The first transaction has all records that were there at the start.
+func (in *tableInput) startEnd() (offset int64, known bool) {
+	behind := in.firstEnd.Load()
+	return behind - 1, behind > 0
 }
 
 // List implements connect.Input.
@@ -187,8 +196,9 @@ func (l *loader) continues(was *load) bool {
 // Capabilities implements source.Capable.
 func (in *tableInput) Capabilities() source.Capabilities {
 	return source.Capabilities{
-		Kind:    "kafka table",
-		Resumes: func(_ string, at any) bool { return !in.ends || !in.continues(at.(*tablePosition).Load) },
+		Kind:     "kafka table",
+		StartEnd: in.startEnd,
+		Resumes:  func(_ string, at any) bool { return !in.ends || !in.continues(at.(*tablePosition).Load) },
 		// The reader finds each loss itself, and mends it or fails.
 		Gone: func(context.Context, source.Known) (map[string]source.Loss, error) { return nil, nil },
 	}

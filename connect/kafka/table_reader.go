@@ -101,6 +101,7 @@ func (r *tableReader) Read(ctx context.Context, into *connect.Batch[source.InPla
 			r.load.Loaded, r.open, r.endedAt = true, 0, time.Now()
 			r.starting = false
 			r.mark(opEnd)
+			r.firstEnd.CompareAndSwap(0, r.count)
 		}
 		if r.count != began {
 			into.Skip(r.settle())

@@ -29,7 +29,7 @@ type Capabilities struct {
 	Defers func() bool
 	// StartEnd returns an offset before which lies all that was there at the start, once the reader has come
 	// to it. It is for an input of one partition whose reader can have nothing for a while, although it is
-	// behind. The task's goroutine calls it.
+	// behind, or can have something in each Read, although it is not. The task's goroutine calls it.
 	StartEnd func() (offset int64, known bool)
 	// WakeBy precedes the first Read of a reader that Open has returned. The reader then sleeps while it has
 	// caught up: it has no goroutine, and the context of its calls ends. It calls wake when it may have news,
