@@ -211,9 +211,15 @@ func putTexts(b *kafkatest.Broker, topic string, partition int, texts ...string)
 	b.Produce(textRecords(topic, partition, texts...)...)
 }
 
+// transactor returns a client whose transactions stay open for as long as a test may wait.
+func transactor(b *kafkatest.Broker) *kgo.Client {
+	return b.Client(kgo.TransactionalID(kafkatest.Name("producer")), kgo.TransactionTimeout(10*time.Minute),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()))
+}
+
 // beginTexts writes records in a transaction, and returns the function that ends it.
 func beginTexts(t *testing.T, b *kafkatest.Broker, topic string, texts ...string) (end func(kgo.TransactionEndTry)) {
-	c := b.Client(kgo.TransactionalID(kafkatest.Name("producer")), kgo.TransactionTimeout(10*time.Minute), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	c := transactor(b)
 	must.Do(t, c.BeginTransaction())
 	must.Do(t, c.ProduceSync(t.Context(), textRecords(topic, 0, texts...)...).FirstErr())
 	return func(how kgo.TransactionEndTry) { must.Do(t, c.EndTransaction(t.Context(), how)) }

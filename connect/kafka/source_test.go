@@ -356,7 +356,7 @@ func sourceConformance(start kafkatest.Start, live bool) connecttest.Source[stri
 		New: func(t *testing.T) connecttest.Outside {
 			b := start(t, kafkatest.Options{})
 			topic := b.Topic(connecttest.Partitions)
-			c := b.Client(kgo.TransactionalID(kafkatest.Name("producer")), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+			c := transactor(b)
 			transact := func(how kgo.TransactionEndTry, texts ...string) {
 				must.Do(t, c.BeginTransaction())
 				must.Do(t, c.ProduceSync(context.Background(), textRecords(topic, 0, texts...)...).FirstErr())

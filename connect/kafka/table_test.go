@@ -133,7 +133,7 @@ func TestTableOfTopicOnKafka(t *testing.T) {
 func loadsFirst(t *testing.T, b *kafkatest.Broker) {
 	topic := b.Topic(3, compact)
 	putRows(b, topic, 1, "a=1", "b=1", "a=2", "b")
-	c := b.Client(kgo.TransactionalID(kafkatest.Name("producer")), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	c := transactor(b)
 	must.Do(t, c.BeginTransaction())
 	must.Do(t, c.ProduceSync(t.Context(), rowRecords(topic, 0, "aborted=1")...).FirstErr())
 	putRows(b, topic, 0, "c=1")

@@ -19,7 +19,7 @@ import (
 func endsAtTime(t *testing.T, b *kafkatest.Broker) {
 	topic, began := b.Topic(2), time.Now().Add(-time.Hour).Truncate(time.Second)
 	at := func(second int) time.Time { return began.Add(time.Duration(second) * time.Second) }
-	c := b.Client(kgo.TransactionalID(kafkatest.Name("producer")), kgo.TransactionTimeout(10*time.Minute), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	c := transactor(b)
 	write := func(seconds ...int) {
 		must.Do(t, c.BeginTransaction())
 		for _, s := range seconds {

@@ -77,7 +77,12 @@ func OutOfTime(t testing.TB, format string, args ...any) {
 
 // Parallel, in a TestMain, lets so many tests run side by side whatever the number of processors,
 // unless -parallel is given. It is for tests that mostly wait.
+//
+// Under the race detector the tests of the unit suite mostly compute, so more than a few only starve each other.
 func Parallel(n int) {
+	if raced && os.Getenv(Variable) == "" {
+		n = min(n, 4)
+	}
 	if err := flag.Set("test.parallel", fmt.Sprint(n)); err != nil {
 		panic(err)
 	}
