@@ -31,6 +31,7 @@ type run struct {
 	hurt map[msgid.Alias]bool              // tasks whose incarnation may change
 
 	delayed bool // the network has held tuples back: some that were asked for may come by themselves
+	rivals  bool // old incarnations run beside the new ones, which also get what those have asked for
 }
 
 // newRun makes the place for what a word count writes.
@@ -241,7 +242,9 @@ func (r *run) settle() {
 		}
 		recoveries++
 		rec := e.Recovery
-		if !replaytest.Exact(rec.Missed, rec.Replayed, rec.Duplicates, rec.ReplaySeconds >= 1) && (!r.delayed || rec.Replayed > rec.Missed) {
+		exact := replaytest.Exact(rec.Missed, rec.Replayed, rec.Duplicates, rec.ReplaySeconds >= 1)
+		excused := r.rivals || r.delayed && rec.Replayed < rec.Missed
+		if !exact && !excused {
 			f.t.Errorf("%v (incarnation %d): missed %d, replayed %d", rec.Task, rec.Incarnation, rec.Missed, rec.Replayed)
 		}
 		r.seen[e.Recovery.Task] = max(r.seen[e.Recovery.Task], e.Recovery.Incarnation)

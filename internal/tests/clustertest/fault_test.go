@@ -282,7 +282,7 @@ func (f *fixture) silenced(name string, begin, end func(*netlab.Host)) {
 	w := r.worker()
 	host := f.host(w)
 	r.harm(w)
-	r.delayed = true
+	r.rivals = true // see the story t4_zombie_target_asks of package backtrack
 	begin(f.hosts[host])
 	f.eventually(30*time.Second, "its tasks are elsewhere", func() bool { return !r.has(w) })
 	end(f.hosts[host])
