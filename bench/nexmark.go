@@ -26,6 +26,7 @@ func nexmarkWorkloads() (all []*Workload) {
 	}
 	add("q0", "bids passed on", statelessQuery(queries.Q0))
 	add("q0-apart", "the same to a sink in tasks of its own, as that of a connector", nexmarkQuery(queries.Q0, nil))
+	add("q0-fused", "the same with that sink declared Fuse", nexmarkJob(fusedQ0))
 	add("q1", "bids with the price in another currency", statelessQuery(queries.Q1))
 	add("q2", "bids on one auction of 123", statelessQuery(queries.Q2))
 	add("q3", "auctions of local sellers, a join for good", nexmarkQuery(queries.Q3, nil))
@@ -82,6 +83,10 @@ func nexmarkQuery[T any](query func(stream.Stream[nexmark.Event]) stream.Stream[
 	return nexmarkJob(func(events stream.Stream[nexmark.Event], m *meter, rec *nexmark.Recording) {
 		stream.To(query(events), "sink", resultSink[T]{m, rec, at})
 	})
+}
+
+func fusedQ0(events stream.Stream[nexmark.Event], m *meter, rec *nexmark.Recording) {
+	stream.To(queries.Q0(events), "sink", resultSink[nexmark.Bid]{m, rec, nil}).Fuse()
 }
 
 // statelessQuery ends in a sink that does nothing with a result, as Flink's does.

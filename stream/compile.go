@@ -40,6 +40,9 @@ func compile(t *Topology, parallel map[string]int) *topology.Builder {
 		c.reject("", "has no source: begin with From")
 	}
 	for _, o := range c.chains {
+		for _, n := range o.nodes {
+			c.checkFuse(n)
+		}
 		c.checkRestart(o)
 		c.checkDisks(o)
 		c.nameStreams(o)

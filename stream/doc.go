@@ -41,7 +41,7 @@
 //	Join, Enrich                      join two streams by key and event time: within an interval, or to the version of a row that was valid
 //	To, ForEach                       end in a sink, or in a function
 //
-// Parallel, Isolate, Retry, Drop, CloseIdle and Nondeterministic are methods of the stream that a step returns;
+// Parallel, Isolate, Fuse, Retry, Drop, CloseIdle and Nondeterministic are methods of the stream that a step returns;
 // Rebalance, Broadcast and Global choose how the readers of a stream share its values.
 //
 // # Order

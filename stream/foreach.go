@@ -14,7 +14,7 @@ import (
 // Several goroutines call it at once, and a []byte in v is valid during the call only. Errors are treated as those of TryMap,
 // but after a bolt.Outage the call is repeated for a second before the task is restarted.
 //
-// Unlike other sinks it is fused with a source, so its values are never encoded. While f waits, the source's
+// It is fused with a source without a call of Fuse, so its values are never encoded. While f waits, the source's
 // other readers wait too. Isolate, Retry, Drop and DeadLetters keep it apart, and so does a source that logs ahead.
 // The tuples that a source's task has consumed are these calls, since its process began.
 func ForEach[T any](in Stream[T], name string, f func(ctx context.Context, v T) error) *SinkStep[T] {
@@ -46,12 +46,15 @@ func (f writerFunc[T]) Write(ctx context.Context, v T) error {
 // must store its input while the sink is down.
 func (o *chain) takesSink(n *node) bool {
 	head := o.nodes[0]
-	if !n.plain || head.kind != source {
-		return false
+	asked := n.fuse && n.kind == sink && n.sinkObstacle(o.parallel) == ""
+	return (n.plain || asked) && head.kind == source && !head.logsAhead()
+}
+
+// logsAhead reports whether the step is a source that does.
+func (n *node) logsAhead() bool {
+	if n.logAhead != nil {
+		return *n.logAhead
 	}
-	if head.logAhead != nil {
-		return !*head.logAhead
-	}
-	v, tells := head.from.(reading.Volatile)
-	return !tells || !v.Volatile()
+	v, tells := n.from.(reading.Volatile)
+	return tells && v.Volatile()
 }

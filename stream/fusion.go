@@ -22,9 +22,9 @@ import (
 //   - it was declared Isolate or Nondeterministic, as a Lookup is, or reads a step that was;
 //   - it was declared CloseIdle, which moves the event time of the whole operator;
 //   - it has an error policy or retries: the runtime takes back the output of a failed call and repeats it, which must
-//     repeat no other step (but see planGuard);
+//     repeat no other step (but see Fuse and planGuard);
 //   - it keeps state or has effects, and would share an operator with a source, whose snapshots hold a position only (and
-//     the few values that Combine keeps; but see ForEach), or with a first step that has retries or a policy;
+//     the few values that Combine keeps; but see Fuse and ForEach), or with a first step that has retries or a policy;
 //   - it is a sink whose effects are not committed with a snapshot, and would share an operator with a step that keeps
 //     state: the output of such a step depends on the order of its input, which is durable only where values leave the
 //     operator. A restored task may take them in another order, and the effect would be that of a run that did not take

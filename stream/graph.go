@@ -32,6 +32,7 @@ type node struct {
 	// How it is run.
 	parallel         int // 0: as its first input
 	isolated         bool
+	fuse             bool // see Stream.Fuse
 	nondeterministic bool // its output is stored before it is released
 	retry            topology.Retry
 	policies         []topology.ErrorPolicy

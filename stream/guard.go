@@ -5,18 +5,18 @@ import (
 	"slices"
 
 	"github.com/askback/askback/internal/operator"
-	"github.com/askback/askback/topology"
 )
 
-// planGuard decides whether a step applies its policy in place, so that it can be fused. Those do that
-// would otherwise part AssignTime from the partitions of its source. Release 0.2 refused all such
-// graphs, so none of its plans changes.
+// planGuard decides whether a step applies its policy in place, so that it can be fused. Those do that are declared
+// Fuse, or would otherwise part AssignTime from the partitions of its source. Release 0.2 refused all such graphs, so
+// none of its plans changes. The decision does not depend on numbers of tasks, which a rescale changes.
 func (c *compiler) planGuard(n *node) {
 	leadsTo := func(to *node) bool {
 		return to.assigns && (to == n || to.untimedFrom(func(from *node) bool { return from == n }) != "")
 	}
-	guarded := n.kind == step && len(n.policies) > 0 && n.retry == topology.Retry{} && !n.panics && !n.isolated && (!n.keeps || n.assigns) &&
-		n.untimedFrom(func(from *node) bool { return from.partitioned() && !from.isolated }) != "" && slices.ContainsFunc(c.t.nodes, leadsTo)
+	partitioned := func(from *node) bool { return from.partitioned() && !from.isolated }
+	guarded := n.kind == step && len(n.policies) > 0 && !n.isolated && n.stepObstacle() == "" &&
+		(n.fuse || n.untimedFrom(partitioned) != "" && slices.ContainsFunc(c.t.nodes, leadsTo))
 	if guarded == n.guarded {
 		return // tasks of an earlier Build may be reading the step
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 // To ends a stream in a sink, which has an effect outside for each value. The sink and the steps before it are one operator
-// where they have as many tasks. Exceptions are a source, since its operator cannot commit effects (but see ForEach), and a step with state
+// where they have as many tasks. Exceptions are a source (but see SinkStep.Fuse and ForEach), and a step with state
 // if the sink's effects are not committed with the snapshot (bolt.Committer).
 //
 // A KeyedSink gets the values of each key in one task, unless Rebalance, Broadcast or Global has regrouped the stream.

@@ -11,8 +11,8 @@ import (
 // A Stream is the output of a step: values of type T on their way to the steps that read it. It is a description, valid
 // while the topology is declared; any number of steps may read it.
 //
-// The methods Parallel, Isolate, Retry, Drop, IncludePanics, Restart and Nondeterministic change the step that emits the stream, and return the stream, so that calls
-// chain.
+// The methods Parallel, Isolate, Fuse, Retry, Drop, IncludePanics, Restart and Nondeterministic change the step that
+// emits the stream, and return the stream, so that calls chain.
 type Stream[T any] struct {
 	t    *Topology
 	from []edge

@@ -48,7 +48,7 @@ type jobsSuite struct {
 }
 
 func jobGroups() (names []string) {
-	for _, w := range wholeJobs {
+	for _, w := range allWholeJobs {
 		names = append(names, w.name)
 	}
 	return append(names, growthGroup)
@@ -59,7 +59,7 @@ func (s *jobsSuite) command(r *runner) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "jobs",
 		Short: "Measure whole jobs beside a plain loop, or beside another build",
-		Long: `Jobs runs seven jobs from JSON files to JSON files, with default settings and a log on disk. Each is also run as a
+		Long: `Jobs runs jobs from JSON files to JSON files, with default settings and a log on disk. Each is also run as a
 plain loop with encoding/json, whose results it must equal.
 
   sums, sums-disk     the sum of each shop and minute, with state in memory or on disk
@@ -67,6 +67,8 @@ plain loop with encoding/json, whose results it must equal.
   drop                a copy through a step that may drop values
   lookup              a copy through a lookup that its cache answers
   dedup, dedup-disk   the first order of each id
+  copy-fused, drop-fused
+                      copy and drop with Fuse; they count in no mean
   growth              dedup-disk at 3 times and at 0.3 times --orders
 
 With --against it measures a change to the code. This build and the other one run each job in turns of 25 ms, so that
@@ -106,7 +108,7 @@ type wholeRun struct {
 }
 
 func (o jobsOptions) runs() (all []wholeRun) {
-	for _, w := range wholeJobs {
+	for _, w := range allWholeJobs {
 		if chosen(o.Only, w.name) {
 			all = append(all, wholeRun{w.name, w.name, o.Orders})
 		}

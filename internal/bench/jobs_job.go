@@ -19,7 +19,7 @@ import (
 	"github.com/askback/askback/stream"
 )
 
-// The kinds of job of the suite jobs. Job.Whole names one of wholeJobs.
+// The kinds of job of the suite jobs. Job.Whole names one of allWholeJobs.
 const (
 	wholeJob  = "whole"
 	wholeLoop = "whole-loop"
@@ -95,9 +95,7 @@ var wholeJobs = []whole{
 	{"sums", false, sumPurchases, plainSums, 0},
 	{"sums-disk", true, sumPurchases, plainSums, 0},
 	{"copy", false, toParts[purchase], plainCopy(""), 0},
-	{"drop", false, func(in purchases, out string) {
-		toParts(stream.TryMap(in, "check", func(_ context.Context, p purchase) (purchase, error) { return p, nil }).Drop(), out)
-	}, plainCopy(""), 0},
+	{"drop", false, func(in purchases, out string) { toParts(checked(in), out) }, plainCopy(""), 0},
 	{"lookup", false, func(in purchases, out string) {
 		toParts(stream.LookupBy(in, "ask", shopOf, func(context.Context, string) (string, error) { return "FR", nil },
 			func(p purchase, country string) purchase { p.Country = country; return p }, stream.Cache(10_000, time.Hour)), out)
@@ -106,8 +104,20 @@ var wholeJobs = []whole{
 	{"dedup-disk", true, deduplicate, plainDedup, idBytes},
 }
 
+// fusedJobs are some of wholeJobs with Fuse. That is no default, so they count in no mean.
+var fusedJobs = []whole{
+	{"copy-fused", false, func(in purchases, out string) { partsOf(in, out).Fuse() }, plainCopy(""), 0},
+	{"drop-fused", false, func(in purchases, out string) { partsOf(checked(in).Fuse(), out).Fuse() }, plainCopy(""), 0},
+}
+
+var allWholeJobs = slices.Concat(wholeJobs, fusedJobs)
+
 func wholeNamed(name string) whole {
-	return wholeJobs[slices.IndexFunc(wholeJobs, func(w whole) bool { return w.name == name })]
+	return allWholeJobs[slices.IndexFunc(allWholeJobs, func(w whole) bool { return w.name == name })]
+}
+
+func checked(in purchases) purchases {
+	return stream.TryMap(in, "check", func(_ context.Context, p purchase) (purchase, error) { return p, nil }).Drop()
 }
 
 func shopOf(p purchase) string { return p.Shop }
@@ -116,8 +126,10 @@ func timed(in purchases) purchases {
 	return stream.AssignTime(in, "time", func(p purchase) time.Time { return p.At }, time.Second)
 }
 
-func toParts[T any](s stream.Stream[T], out string) {
-	stream.To(s, "out", files.Write(format.JSON[T](), filepath.Join(out, "part")))
+func toParts[T any](s stream.Stream[T], out string) { partsOf(s, out) }
+
+func partsOf[T any](s stream.Stream[T], out string) *stream.SinkStep[T] {
+	return stream.To(s, "out", files.Write(format.JSON[T](), filepath.Join(out, "part")))
 }
 
 func sumPurchases(in purchases, out string) {

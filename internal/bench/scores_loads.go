@@ -116,6 +116,7 @@ func nexmarkAndJet() (all []*load) {
 		all = append(all, peer(peers.Flink, "chained", "nexmark-"+q, false))
 	}
 	all = append(all, ours("nexmark-q0-apart", "backtrack")...)
+	all = append(all, ours("nexmark-q0-fused", "backtrack")...)
 	for _, workload := range jetWorkloads {
 		all = append(all, peer(peers.Jet, "fused", workload, false))
 	}

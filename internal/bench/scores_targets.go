@@ -38,11 +38,11 @@ var scoreTargets = slices.Concat(
 	},
 	strategies("keyed", "keyed"), strategies("strategies", "fanout"), strategies("strategies", "hops"),
 	[]target{
-		ratio("tasks", "64 splits and 64 counts ÷ 2 and 2", 0.7, 0.95, "64 tasks", "wordcount backtrack"),
-		ratio("tasks", "250 and 250 ÷ 2 and 2", 0.35, 0.9, "250 tasks", "wordcount backtrack"),
+		ratio("tasks", "64 splits and 64 counts ÷ 2 and 2", 0.8, 0.95, "64 tasks", "wordcount backtrack"),
+		ratio("tasks", "250 and 250 ÷ 2 and 2", 0.6, 0.9, "250 tasks", "wordcount backtrack"),
 		most("tasks", "250 and 250, 3 kills: replayed ÷ missed", "", 1, 1, "250 tasks, 3 kills", "replayed"),
 		most("tasks", "250 and 250, 3 kills: caught up, slowest", "ms", 1000, 200, "250 tasks, 3 kills", "slowest"),
-		most("tasks", "250 and 250, 3 kills: resident memory", "MiB", 1024, 512, "250 tasks, 3 kills", "memory"),
+		most("tasks", "250 and 250, 3 kills: resident memory", "MiB", 700, 300, "250 tasks, 3 kills", "memory"),
 		most("latency", "two hops at a tenth of full load, p99", "ms", 1.2, 0.3, "relay at a tenth", "p99"),
 		most("latency", "two hops at half of full load, p99", "ms", 3, 1, "relay at half", "p99"),
 		most("recovery", "killed task caught up, light state, median", "ms", 3, 1, "kills", "split p50"),
@@ -100,7 +100,10 @@ func nexmarkRows() (rows []target) {
 		r := ratio("nexmark", q+" ÷ Flink", 3, 5, "nexmark-"+q+" backtrack", "nexmark-"+q+" flink chained")
 		rows, all.needs = append(rows, r), append(all.needs, r.needs...)
 	}
-	return append(rows, all, ratio("nexmark", "q0, its sink in other tasks, ÷ Flink", 1.3, 5, "nexmark-q0-apart backtrack", "nexmark-q0 flink chained"))
+	const flink = "nexmark-q0 flink chained"
+	return append(rows, all,
+		ratio("nexmark", "q0, its sink in other tasks, ÷ Flink", 0.8, 2, "nexmark-q0-apart backtrack", flink),
+		ratio("nexmark", "q0, that sink with Fuse, ÷ Flink", 0.8, 2, "nexmark-q0-fused backtrack", flink))
 }
 
 func jetRows() (rows []target) {

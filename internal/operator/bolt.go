@@ -19,29 +19,11 @@ import (
 // the runtime derives from them the state that a task keeps.
 func (o *Operator) Bolt() bolt.Bolt {
 	x := o.newInstance()
-	var snaps, commits, safe int
-	for _, p := range x.steps {
-		if _, ok := p.Writer.(bolt.RenameSafe); ok {
-			safe++
-		}
-		if _, ok := p.Writer.(bolt.Committer); ok {
-			commits++
-		}
-		if _, ok := p.Writer.(bolt.Snapshotter); ok {
-			snaps++
-		}
-	}
-	switch {
-	case commits > 0 && commits == safe:
-		return renameSafe{committing{snapshotting{x}}}
-	case commits > 0:
-		return committing{snapshotting{x}}
-	case snaps > 0:
-		return snapshotting{x}
-	case x.steps[0].Bolt != nil:
+	b := x.saving(x.steps)
+	if _, saves := b.(bolt.Snapshotter); !saves && x.steps[0].Bolt != nil {
 		return x.steps[0].Bolt(x)
 	}
-	return x
+	return b
 }
 
 // Prepare implements bolt.Preparer.

@@ -37,7 +37,8 @@ func (x *Instance) Records() uint64 { return x.steps[0].Reading.Records }
 type reader struct {
 	*Instance
 	Reading
-	small bool // some steps keep a small state, which is part of the position
+	small  bool         // some steps keep a small state, which is part of the position
+	others snapshotting // the steps but the sinks, for that state
 
 	can   reading.Capabilities // of the source, since Open
 	given context.Context      // of the last call
@@ -52,7 +53,7 @@ type readers struct{ op *Operator }
 func (r readers) New() spout.Spout {
 	x := r.op.newInstance()
 	small := slices.ContainsFunc(r.op.Steps, func(s Step) bool { return s.Small })
-	return &reader{Instance: x, Reading: *x.steps[0].Reading, small: small}
+	return &reader{Instance: x, Reading: *x.steps[0].Reading, small: small, others: snapshotting{x, x.stepsWhere(false)}}
 }
 
 // Meaning implements meaning.Describer.
@@ -71,7 +72,10 @@ func (r readers) Verify(s bolt.Strategy) error {
 			return err
 		}
 	}
-	return r.op.verify(s)
+	if !r.op.Closed() {
+		return r.op.verify(s)
+	}
+	return r.op.newInstance().Verify(s)
 }
 
 // Next implements spout.Spout.
@@ -83,6 +87,9 @@ func (r *reader) Next(ctx context.Context, out spout.Emitter) error {
 	err := r.Read(r.calls)
 	if r.small && ending.Is(err) && r.release() {
 		err = nil // the end comes with the next call, for a call that emits is not the last one
+	}
+	if ending.Is(err) && r.err == nil {
+		r.setErr(r.finishSinks(ctx))
 	}
 	if err != nil && r.small && errors.Is(err, spout.ErrIdle) {
 		for _, p := range r.steps {
@@ -128,7 +135,7 @@ func (r *reader) Position(dst []byte) []byte {
 	at := len(dst)
 	dst = r.Reader.Position(dst)
 	dst = slices.Insert(dst, at, binary.AppendUvarint(nil, uint64(len(dst)-at))...)
-	own, err := snapshotting{r.Instance}.Snapshot()
+	own, err := r.others.Snapshot()
 	if err != nil {
 		panic(err)
 	}
@@ -147,7 +154,7 @@ func (r *reader) Seek(position []byte) error {
 	if err := r.Reader.Seek(own); err != nil {
 		return err
 	}
-	return snapshotting{r.Instance}.Restore(steps)
+	return r.others.Restore(steps)
 }
 
 // Unwrap implements position.Wrapper.

@@ -23,7 +23,7 @@ type misused struct{ step, text string }
 // planAudit sets up the audit of the maps that the operator is about to open.
 func (l *loop) planAudit(store *keyed.Store) {
 	l.auditor = store.Auditor()
-	l.auditor.All = l.op.unwrapped() == nil && !l.cfg.Task.Operator.System
+	l.auditor.All = l.op.typed == nil && !l.cfg.Task.Operator.System
 	l.auditor.Found = l.warnOfMisuse
 }
 

@@ -24,7 +24,7 @@ func graphOf(plan *topology.Plan) *inflight.Graph {
 			continue
 		}
 		made := newOperator(op)
-		g.Add(op, made.outline(op), made.unwrapped())
+		g.Add(op, made.outline(op), made.typed)
 		made.discard()
 	}
 	return g

@@ -43,6 +43,7 @@ type resolved struct {
 	opener spout.Opener
 	acker  spout.Acker
 	pacer  spout.Pacer
+	closed bool // its values end in fused sinks, which snapshotter and committer stand for
 
 	bolt        bolt.Bolt
 	execute     bolt.Bolt // the bolt, or its caller
@@ -101,13 +102,17 @@ func resolve(s spout.Spout, b bolt.Bolt) resolved {
 	r.finisher, _ = b.(bolt.Finisher)
 	r.watermarks, _ = b.(bolt.WatermarkHandler)
 	r.idle, _ = b.(bolt.IdleHandler)
-	r.snapshotter, _ = b.(bolt.Snapshotter)
-	r.committer, _ = b.(bolt.Committer)
-	r.renameSafe, _ = b.(bolt.RenameSafe)
 
-	if x, ok := r.made.(contract.Typed[*operator.Instance]); ok {
-		r.typed = x.Typed()
+	saves := b
+	r.typed = typedSteps(r.made)
+	if s != nil && r.typed != nil {
+		saves = r.typed.SourceSinks()
+		r.closed = saves != nil
 	}
+	r.snapshotter, _ = saves.(bolt.Snapshotter)
+	r.committer, _ = saves.(bolt.Committer)
+	r.renameSafe, _ = saves.(bolt.RenameSafe)
+
 	r.declarer, _ = r.made.(contract.Declarer[bolt.Context])
 	r.composed, _ = r.made.(contract.Composed)
 	r.assigner, _ = r.made.(eventtime.Assigner)
@@ -212,9 +217,9 @@ func (r *resolved) outline(op *topology.Operator) (all []savepoint.Declared) {
 	return all
 }
 
-// unwrapped returns the typed steps of an operator, also within the wrappers of a spout; nil if it has none.
-func (r *resolved) unwrapped() *operator.Instance {
-	for inner := r.made; ; {
+// typedSteps returns those of an operator, also within the wrappers of a spout; nil if it has none.
+func typedSteps(made any) *operator.Instance {
+	for inner := made; ; {
 		if x, ok := inner.(contract.Typed[*operator.Instance]); ok {
 			return x.Typed()
 		}

@@ -293,6 +293,13 @@ func (d *snapshots) encode() (b []byte, at int, err error) {
 			b = append(b, state...)
 		}
 	}
+	if s := d.op.snapshotter; s != nil && d.op.closed {
+		sinks, err := s.Snapshot()
+		if err != nil {
+			return nil, 0, err
+		}
+		b = stored.AppendText(b, sinks)
+	}
 	at = len(b)
 	switch {
 	case d.op.spout != nil && d.tracker != nil:
@@ -361,9 +368,24 @@ func (l *Lost) decode(b []byte) (rest []byte, err error) {
 
 // resume gives the operator its position or its state.
 func (d *snapshots) resume(b []byte) error {
-	if d.op.spout != nil {
+	switch {
+	case d.op.spout == nil:
+		return d.resumeState(b)
+	case d.op.snapshotter == nil:
 		return d.op.spout.Seek(b)
 	}
+	sinks, position, ok := stored.CutText(b)
+	if !ok {
+		return fmt.Errorf("%w: the state of the fused sinks is cut short", ErrSnapshot)
+	}
+	if err := d.op.spout.Seek(position); err != nil {
+		return err
+	}
+	return d.resumeState(sinks)
+}
+
+// resumeState gives a bolt its state, or a spout that of its sinks.
+func (d *snapshots) resumeState(b []byte) error {
 	if string(b) == operator.Muted && d.op.made != (operator.MutedBolt{}) {
 		return operator.ErrMuted
 	}

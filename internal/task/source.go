@@ -306,7 +306,12 @@ func (d *source) Repeated() {
 	d.machine.Step(recovery.Event{Kind: recovery.ReadRepeated}, &d.answers)
 }
 
+// Record logs a read, unless the spout has no channel. No task has then seen its order, and a parked one must not
+// repeat it: its sink may be down.
 func (d *source) Record(read string) {
+	if d.op.closed {
+		return
+	}
 	d.machine.Step(recovery.Event{Kind: recovery.ReadMade, Reason: read}, &d.answers)
 }
 

@@ -171,8 +171,8 @@ func (c *Chaos) kill(run Run) bool {
 	}
 	system := func(t *topology.Task) bool { return t.Operator.System } // a strategy is not to lose by having tasks of its own
 	var victims []*topology.Task
-	if c.faults.Pairs {
-		channels := slices.DeleteFunc(slices.Clone(plan.Channels), func(ch *topology.Channel) bool { return system(ch.Source) || system(ch.Target) })
+	ofStrategy := func(ch *topology.Channel) bool { return system(ch.Source) || system(ch.Target) }
+	if channels := slices.DeleteFunc(slices.Clone(plan.Channels), ofStrategy); c.faults.Pairs && len(channels) > 0 {
 		ch := channels[c.rand.IntN(len(channels))]
 		victims = append(victims, ch.Source, ch.Target)
 	} else {

@@ -1,0 +1,51 @@
+package operator
+
+import (
+	"context"
+	"slices"
+
+	"github.com/askback/askback/bolt"
+)
+
+// A sink that is fused with a source has the calls that it would have in a bolt. Its state is no part of the source's
+// position, since to take it has effects: the task asks for it beside the position, once for each snapshot.
+
+// closes reports whether the step is a sink that may have state. In a source's operator such a sink is the end of all
+// values: package stream gives that operator no channel.
+func (s *Step) closes() bool { return s.Sink && !s.Plain }
+
+// Closed reports whether the operator is a source with such sinks.
+func (o *Operator) Closed() bool {
+	return o.Steps[0].Source != nil && slices.ContainsFunc(o.Steps, func(s Step) bool { return s.closes() })
+}
+
+// SourceSinks returns the sinks of a Closed operator as one bolt, for its optional interfaces; else nil.
+func (x *Instance) SourceSinks() bolt.Bolt {
+	if !x.op.Closed() {
+		return nil
+	}
+	return x.saving(x.stepsWhere(true))
+}
+
+// stepsWhere returns the steps that are sinks, or those that are not.
+func (x *Instance) stepsWhere(sink bool) []*step {
+	return slices.DeleteFunc(slices.Clone(x.steps), func(s *step) bool { return s.Sink != sink })
+}
+
+// finishSinks follows the last value of a source. On probation it waits, as the first value would have.
+func (x *Instance) finishSinks(ctx context.Context) error {
+	if !x.op.Closed() || x.gate != nil && !x.gate() {
+		return nil
+	}
+	for _, s := range x.stepsWhere(true) {
+		w, finishes := s.Writer.(bolt.Finisher)
+		if !finishes {
+			continue
+		}
+		x.at = &place{step: s.Name}
+		if err := w.Finish(ctx, nil); err != nil {
+			return x.named(s, err)
+		}
+	}
+	return nil
+}
