@@ -151,7 +151,8 @@ func (m *machine) checkRunaway() {
 	}
 }
 
-// lastRunLacks returns the input of a suspended last turn and where that turn ends, if not all of it has come; else nil.
+// lastRunLacks returns the input of a suspended last turn and where that turn ends, if not all of it has come.
+// Otherwise it returns nil.
 // Such a task repeats no more, but is not proven before its source has shown that the rest exists.
 func (m *machine) lastRunLacks() (*input, msgid.Seq) {
 	if !m.inLastRun() {

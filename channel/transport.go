@@ -43,10 +43,9 @@ func (k Kind) String() string {
 	return kinds[k]
 }
 
-// A Message is a received message. Payload belongs to the receiver, unless it is Lent.
+// A Message is a received message. Payload belongs to the receiver.
 type Message struct {
 	Kind    Kind
-	Lent    bool        // the sender keeps Payload too, and neither may change it
 	From    msgid.Alias // as the transport knows it; permissions can bind it to the sender
 	Payload []byte
 }

@@ -141,7 +141,8 @@ The exit status is 1 if a measurement failed.`,
 	fl.StringSliceVar(&o.Only, "only", nil, "the groups to measure: "+strings.Join(connectorGroups, ", ")+" (default: all)")
 	fl.StringSliceVar(&o.Peers, "peers", kafkaPeers, `the peers of group kafka, or "none"`)
 	fl.IntVar(&o.Repeat, "repeat", 3, "how many rounds to make")
-	fl.DurationVar(&o.Duration, "duration", 30*time.Second, "the longest run of group kafka; latency takes a half of it, idle a sixth, and quiet and trickle ten times as long")
+	fl.DurationVar(&o.Duration, "duration", 30*time.Second, "the longest run of group kafka; "+
+		"latency takes a half of it, idle a sixth, and quiet and trickle ten times as long")
 	fl.IntVar(&o.Lines, "lines", 3_000_000, "orders of the groups file and memory")
 	fl.IntVar(&o.Records, "records", 20_000_000, "orders of group kafka")
 	fl.IntVar(&o.Partitions, "partitions", 4, "partitions of a topic, and files of group idle")

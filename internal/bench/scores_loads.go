@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -50,6 +51,7 @@ var loads = slices.Concat(
 	[]*load{
 		{Name: "64 tasks", Workload: "wordcount", Strategy: "backtrack", Parallel: 64},
 		{Name: "250 tasks", Workload: "wordcount", Strategy: "backtrack", Parallel: 250, Warmup: 5 * time.Second, Duration: 4 * time.Second},
+		wideFlink(64, 15*time.Second), wideFlink(250, 40*time.Second),
 		{Name: "250 tasks, 3 kills", Workload: "wordcount", Strategy: "backtrack", Parallel: 250, Warmup: 3 * time.Second, Duration: 5 * time.Second, Kills: 3},
 		{Name: "relay at a tenth", Workload: "relay", Strategy: "backtrack", Share: 0.1, Of: "relay backtrack"},
 		{Name: "relay at half", Workload: "relay", Strategy: "backtrack", Share: 0.5, Of: "relay backtrack"},
@@ -99,6 +101,14 @@ func flink(workload string) []*load {
 		peer(peers.Flink, "unchained", workload, false), peer(peers.Flink, "unchained", workload, true),
 		peer(peers.Flink, "chained", workload, false), peer(peers.Flink, "chained", workload, true),
 	}
+}
+
+// wideFlink is Flink's word count with many tasks a step.
+func wideFlink(tasks int, warmup time.Duration) *load {
+	l := peer(peers.Flink, "chained", "wordcount", false)
+	l.Name, l.Parallel = fmt.Sprint(tasks, " tasks, flink"), tasks
+	l.Warmup, l.Duration = warmup, 8*time.Second
+	return l
 }
 
 func storm(workload string) []*load {

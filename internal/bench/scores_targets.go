@@ -40,6 +40,8 @@ var scoreTargets = slices.Concat(
 	[]target{
 		ratio("tasks", "64 splits and 64 counts ÷ 2 and 2", 0.8, 0.95, "64 tasks", "wordcount backtrack"),
 		ratio("tasks", "250 and 250 ÷ 2 and 2", 0.6, 0.9, "250 tasks", "wordcount backtrack"),
+		ratio("tasks", "64 and 64 ÷ Flink with as many", 1, 3, "64 tasks", "64 tasks, flink"),
+		ratio("tasks", "250 and 250 ÷ Flink with as many", 1, 3, "250 tasks", "250 tasks, flink"),
 		most("tasks", "250 and 250, 3 kills: replayed ÷ missed", "", 1, 1, "250 tasks, 3 kills", "replayed"),
 		most("tasks", "250 and 250, 3 kills: caught up, slowest", "ms", 1000, 200, "250 tasks, 3 kills", "slowest"),
 		most("tasks", "250 and 250, 3 kills: resident memory", "MiB", 700, 300, "250 tasks, 3 kills", "memory"),

@@ -5,7 +5,6 @@ import (
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/status/facts"
 	"github.com/askback/askback/internal/task/guard"
-	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/msgid"
 )
 
@@ -59,10 +58,7 @@ func (c *Core) Receive(m channel.Message) {
 		c.receiveSignal(m)
 		return
 	}
-	if m.Lent { // an operator may change the bytes of its tuples
-		m.Payload = transport.Copy(m.Payload)
-	}
-	f, err := channel.Decode(m.Payload)
+	f, err := channel.Decode(c.owned(m.Payload))
 	if err != nil {
 		c.counters.Damaged++
 		return

@@ -4,6 +4,7 @@ import (
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/transport"
 	"github.com/askback/askback/msgid"
+	"github.com/askback/askback/topology"
 )
 
 // A bolt with many channels writes their items to one transport.Sheaf, and deals them out when a frame is due
@@ -17,16 +18,33 @@ type LendEnv interface {
 	Lend(to msgid.Alias, frame []byte)
 }
 
-// publish sends a frame. Those of a sheaf wait for their targets by the thousand, so they are lent. They are never
+// isWide reports whether a task has so many channels that a sheaf pays.
+func (cfg *Config) isWide(t *topology.Task) bool {
+	return len(t.Out) >= cfg.Wide && t.Operator.Spout == nil
+}
+
+// lends reports whether a task lends a frame. Those of a sheaf wait for their targets by the thousand. They are never
 // recycled, and the strategies that are exactly once publish no buffers of their own.
+func (cfg *Config) lends(sender *topology.Task, frame []byte) bool {
+	return cfg.isWide(sender) && cfg.Plan.Strategy.ExactlyOnce && !transport.Pooled(frame)
+}
+
+// publish sends a frame, or lends it.
 func (l *loop) publish(to msgid.Alias, frame []byte) {
-	if l.outputs.sheaf != nil && l.cfg.Plan.Strategy.ExactlyOnce && !transport.Pooled(frame) {
-		if env, ok := l.env.(LendEnv); ok {
-			env.Lend(to, frame)
-			return
-		}
+	if env, ok := l.env.(LendEnv); ok && l.outputs.sheaf != nil && l.cfg.lends(l.cfg.Task, frame) {
+		env.Lend(to, frame)
+		return
 	}
 	l.env.Send(channel.Data, to, frame)
+}
+
+// owned returns a received frame, or a copy if it may be lent: an operator may change the bytes of its tuples.
+func (l *loop) owned(frame []byte) []byte {
+	ch := l.cfg.Plan.Channel(transport.ChannelOf(frame))
+	if ch != nil && l.cfg.lends(ch.Source, frame) {
+		return transport.Copy(frame)
+	}
+	return frame
 }
 
 // useSheaf gives the outputs a sheaf, unless the output of a call may have to be taken back.

@@ -118,21 +118,23 @@ func TestSheafChangesNoFrame(t *testing.T) {
 func TestLentFrameIsCopied(t *testing.T) {
 	b := topology.New("lent")
 	b.Spout("a", spout.Slice("a")).Fields("text")
-	b.Bolt("x", bolt.Func(nil)).Global("a")
-	plan := must.Get(b.Build())
+	b.Bolt("wide", bolt.Func(nil)).Global("a").Fields("text")
+	b.Bolt("x", bolt.Func(nil)).Global("wide")
+	plan := must.Get(b.BuildWith(nil, bolt.Strategy{Name: "backtrack", ExactlyOnce: true, Snapshots: true}))
 	heard := &listener{}
-	cfg := Config{Plan: plan, Task: plan.Operator("x").Tasks[0]}
+	cfg := Config{Plan: plan, Task: plan.Operator("x").Tasks[0], Wide: 1}
+	ch := cfg.Task.In[0]
 	cfg.Strategy = func(c recovery.Config, h recovery.History) (_ recovery.Machine, err error) {
 		heard.Machine, err = backtrack.New(c, h)
 		return heard, err
 	}
 	c := must.Get(NewCore(t.Context(), cfg, &checkpoint.History{Incarnation: 1}, &eras{}))
 	c.Start()
-	open := transport.NewBuilder(plan.Version, 0, 1, 1, 0, 1<<10)
+	open := transport.NewBuilder(plan.Version, ch.Number, 1, 1, 0, 1<<10)
 	open.Append([]byte{0x91, 0x01})
 	lent := open.SealBare().Raw
 	c.Fetch([][]byte{lent, nil, []byte("AF no frame")})
-	c.Receive(channel.Message{Lent: true, From: plan.Channels[0].Source.Alias, Payload: lent})
+	c.Receive(channel.Message{From: ch.Source.Alias, Payload: lent})
 	clear(heard.heard[0].Frame.Raw)
 	if _, err := channel.Decode(lent); err != nil {
 		t.Errorf("the sender's frame has changed: %v", err)

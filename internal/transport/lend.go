@@ -7,7 +7,8 @@ import (
 
 // A Lender is a channel.Endpoint that can deliver within its process without a copy.
 type Lender interface {
-	// Lend is Send for a payload that will never change. A receiver may get it as channel.Message.Lent.
+	// Lend is Send for a payload that will never change. The receiver may get those very bytes. Nothing tells it so:
+	// it must know which messages are lent, and leave them unchanged too.
 	Lend(kind channel.Kind, to msgid.Alias, payload []byte) error
 }
 

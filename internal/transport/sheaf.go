@@ -76,7 +76,7 @@ func (s *Sheaf) AppendShort(channel int, item []byte) bool {
 	}
 	s.chunk = s.chunk[:end]
 	binary.LittleEndian.PutUint32(s.chunk[at:], uint32(channel)|uint32(len(item))<<16)
-	if len(item) <= block && cap(item) >= block {
+	if len(item) <= block && cap(item) >= block { // Builder.AppendShort is not inlined if the two share a function
 		to := (*halves)(unsafe.Add(unsafe.Pointer(unsafe.SliceData(s.chunk)), at+entryHead))
 		from := (*halves)(unsafe.Pointer(unsafe.SliceData(item)))
 		to.front = from.front

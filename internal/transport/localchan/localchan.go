@@ -103,7 +103,7 @@ func (e *endpoint) send(kind channel.Kind, to msgid.Alias, payload []byte, lent 
 	}
 	e.t.meter.Sent(kind, len(payload))
 	for _, target := range targets {
-		m := channel.Message{Kind: kind, Lent: lent, From: e.self, Payload: payload}
+		m := channel.Message{Kind: kind, From: e.self, Payload: payload}
 		if !lent {
 			m.Payload = transport.Copy(payload)
 		}

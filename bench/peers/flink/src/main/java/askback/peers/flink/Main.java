@@ -16,6 +16,7 @@ import org.apache.flink.api.common.typeinfo.Types;
 import org.apache.flink.configuration.CheckpointingOptions;
 import org.apache.flink.configuration.Configuration;
 import org.apache.flink.configuration.ExecutionOptions;
+import org.apache.flink.configuration.MemorySize;
 import org.apache.flink.configuration.PipelineOptions;
 import org.apache.flink.configuration.RestartStrategyOptions;
 import org.apache.flink.configuration.StateBackendOptions;
@@ -119,12 +120,31 @@ public final class Main {
             c.set(CheckpointingOptions.CHECKPOINT_STORAGE, "filesystem");
             c.set(CheckpointingOptions.CHECKPOINTS_DIRECTORY, checkpoints.toUri().toString());
         }
+        fitNetworkMemory(c, o.number("--parallel"));
         int managers = o.number("--task-managers");
         if (managers > 1) {
             c.set(TaskManagerOptions.MINI_CLUSTER_NUM_TASK_MANAGERS, managers);
             c.set(TaskManagerOptions.NUM_TASK_SLOTS, (o.number("--parallel") + managers - 1) / managers);
         }
         return c;
+    }
+
+    /**
+     * A job does not start without three buffers for each channel of a shuffle, and a local run has 64 MiB of them.
+     * So a wide job gets four for each channel. They are halved until they fit into 1 GiB, down to Flink's least size.
+     */
+    private static void fitNetworkMemory(Configuration c, int parallel) {
+        long buffers = 4L * parallel * parallel + 16L * parallel;
+        long size = 32 << 10;
+        if (buffers * size <= 64 << 20) {
+            return;
+        }
+        while (buffers * size > 1 << 30 && size > 4 << 10) {
+            size /= 2;
+        }
+        c.set(TaskManagerOptions.MEMORY_SEGMENT_SIZE, new MemorySize(size));
+        c.set(TaskManagerOptions.NETWORK_MEMORY_MIN, new MemorySize(buffers * size));
+        c.set(TaskManagerOptions.NETWORK_MEMORY_MAX, new MemorySize(buffers * size));
     }
 
     private static void build(StreamExecutionEnvironment env, String workload) {
