@@ -2,13 +2,13 @@ package stream
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/askback/askback/topology"
 )
 
 // Fuse makes a step with Drop or DeadLetters a part of its source's operator, which saves encoding each value. The
-// step then has no tasks of its own: reports and metrics count its values under the source's name.
+// step then has no tasks of its own: reports and metrics count its values under the source's name, and a panic
+// restarts the source as often as its restart policy allows.
 //
 // The step must have no state, Retry or IncludePanics, and the source must be a connector. Build rejects a step that
 // cannot be fused. A step without a policy is fused anyway.
@@ -19,6 +19,7 @@ func (s Stream[T]) Fuse() Stream[T] {
 
 // Fuse makes the sink a part of its source's operator, which saves encoding each value. The sink keeps its guarantee,
 // and has no tasks of its own: it restarts with the source, and reports and metrics show it under the source's name.
+// Its writers are asked for each snapshot also while no value comes. A replay repeats no Now or Rand of theirs.
 //
 // That suits the file sink and PostgreSQL with Hold, in a job whose steps are all fused with the source. Build rejects
 // a sink that needs message ids or ticks, or has retries or a policy, and one whose source logs ahead.
@@ -59,40 +60,54 @@ func (c *compiler) checkFuse(n *node) {
 		return
 	}
 	if why := c.whyApart(n); why != "" {
-		c.reject(n.name, "Fuse: %s; leave Fuse out", why)
+		c.reject(n.name, "Fuse: %s", why)
 	}
 }
 
-// whyApart returns why a step is not fused as Fuse promises; "" if it is.
+const leaveOut = "leave Fuse out"
+
+// whyApart returns why a step is not fused as Fuse promises, and the remedy; "" if it is.
 func (c *compiler) whyApart(n *node) string {
 	o := c.of[n]
-	head := o.nodes[0]
-	switch {
+	switch head := o.nodes[0]; {
 	case n.kind == source:
-		return "a source begins an operator"
+		return "a source begins an operator: " + leaveOut
 	case n.isolated:
-		return "it is declared Isolate or Nondeterministic, or is a Lookup"
-	case n.kind == sink && n.sinkObstacle(o.parallel) != "" && head == n:
-		return n.sinkObstacle(o.parallel)
-	case n.kind == step && n.stepObstacle() != "" && head == n:
-		return n.stepObstacle()
-	case n.kind == sink && head == n && c.readsLoggedAhead(n):
-		return "its source logs ahead, and must go on storing input while the sink is down"
+		return "it is declared Isolate or Nondeterministic, or is a Lookup: " + leaveOut
 	case head == n:
-		return "its values come from other tasks: through a grouping or a Merge, from an isolated step, " +
-			"or from a step with another Parallel"
+		return c.whyFirst(n)
 	case n.guarded && !head.partitioned():
-		return "it does not follow a source of package connect, with only fused steps between them"
+		return "it does not follow a source of package connect, with only fused steps between them: " + leaveOut
 	case n.kind == sink && !n.plain && head.kind == source && len(o.streams) > 0:
-		return fmt.Sprintf("step %q gets values of the same source, and is not fused with it", o.streams[0].to[0].name())
+		return fmt.Sprintf("step %q gets values of the same source, and is not fused with it: "+
+			"declare that step Fuse too, if it can be, or %s", o.streams[0].to[0].name(), leaveOut)
 	}
 	return ""
 }
 
-// readsLoggedAhead reports whether a step reads from the operator of a source that logs ahead.
-func (c *compiler) readsLoggedAhead(n *node) bool {
-	return slices.ContainsFunc(slices.Collect(n.edges), func(e edge) bool {
+// whyFirst is whyApart for a step that begins an operator.
+func (c *compiler) whyFirst(n *node) string {
+	obstacle := n.stepObstacle()
+	if n.kind == sink {
+		obstacle = n.sinkObstacle(c.of[n].parallel)
+	}
+	if obstacle != "" {
+		return obstacle + ": " + leaveOut
+	}
+	for e := range n.edges {
 		from := c.of[e.from.node]
-		return from != nil && from.nodes[0].logsAhead()
-	})
+		if from == nil || e.grouping != forward {
+			continue
+		}
+		switch head := from.nodes[0]; {
+		case head.logsAhead() && n.kind == sink:
+			return fmt.Sprintf("source %q logs ahead, so it must go on storing input while the sink is down: "+
+				"declare it LogAhead(false), if it can read its input again, or %s", head.name, leaveOut)
+		case head.hasPolicy():
+			return fmt.Sprintf("step %q before it has an error policy, and is not fused with a source: "+
+				"declare that step Fuse too, if it can be, or %s", head.name, leaveOut)
+		}
+	}
+	return "its values come from other tasks, through a grouping or a Merge, from an isolated step, " +
+		"or from a step with another Parallel: " + leaveOut
 }

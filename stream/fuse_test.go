@@ -46,6 +46,9 @@ func TestFuseIsRejected(t *testing.T) {
 			stream.To(in, "out", committing{}).Fuse()
 			stream.ForEach(stream.KeyBy(in, text).Count("count"), "each", ignore)
 		},
+		`step "try" before it`: func(in of) {
+			stream.To(stream.TryMap(in, "try", try[Word]).Drop(), "out", committing{}).Fuse()
+		},
 		"Retry or IncludePanics": func(in of) {
 			stream.ForEach(stream.TryMap(in, "try", try[Word]).Retry(1, 0).Drop().Fuse(), "each", ignore)
 		},

@@ -56,11 +56,11 @@ type unpacked struct {
 // is left out must be fetched again. With an error it returns those before the faulty batch.
 //
 // Response is the size of all partitions' batches. A run that refers to the response keeps all of that in memory. So it
-// is a copy, unless the partition fits into the room and is a large part of the response.
+// is a copy, unless the partition fits into the room, is a large part of the response, and has no aborted records.
 func unpack(
 	p *kmsg.FetchResponseTopicPartition, from int64, room, response int, d kgo.Decompressor,
 ) (u unpacked, err error) {
-	inPlace := len(p.RecordBatches) <= room && len(p.RecordBatches) >= response/largePart
+	inPlace := len(p.RecordBatches) <= room && len(p.RecordBatches) >= response/largePart && len(p.AbortedTransactions) == 0
 	u.growth = 1
 	aborts := newAborts(p.AbortedTransactions)
 	for rest := p.RecordBatches; len(rest) > magicAt && u.size < room; {

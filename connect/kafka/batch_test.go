@@ -167,3 +167,18 @@ func TestStoredPosition(t *testing.T) {
 		t.Errorf("%s", text)
 	}
 }
+
+// A run that referred to the response would keep the aborted records in memory, which its size does not count.
+func TestRunBesideAbortedRecordsIsACopy(t *testing.T) {
+	aborted := []kmsg.FetchResponseTopicPartitionAbortedTransaction{{ProducerID: 7, FirstOffset: 1}}
+	batches := appendTestBatch(nil, kmsg.RecordBatch{ProducerID: -1}, kmsg.Record{Value: []byte("kept")})
+	large := kmsg.RecordBatch{FirstOffset: 1, ProducerID: 7, Attributes: transactionalBit}
+	batches = appendTestBatch(batches, large, kmsg.Record{Value: make([]byte, 16<<10)})
+	p := &kmsg.FetchResponseTopicPartition{RecordBatches: batches, AbortedTransactions: aborted}
+	u, err := unpack(p, 0, 1<<20, len(batches), kgo.DefaultDecompressor())
+	clear(batches)
+	var record rawRecord
+	if err != nil || !u.runs[0].pop(&record) || string(record.value) != "kept" {
+		t.Errorf("the run has %q: %v", record.value, err)
+	}
+}

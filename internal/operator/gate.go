@@ -10,6 +10,7 @@ import (
 type gates struct {
 	gate    func() bool // see GateSinks
 	handled func() bool // see OmitHandled
+	ended   bool        // see Ended
 	omits   bool        // the answer of handled for the present value of a source
 }
 

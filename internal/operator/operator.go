@@ -123,7 +123,7 @@ func (o *Operator) verify(s bolt.Strategy) error {
 		return fmt.Errorf("strategy %q follows each value by itself, and Combine joins several: leave Combine out, or take another strategy", s.Name)
 	case slices.ContainsFunc(o.Steps, func(s Step) bool { return s.Assigns }):
 		return fmt.Errorf("strategy %q emits values again, which would then be late for AssignTime: take another strategy", s.Name)
-	case o.Closed():
+	case o.closed():
 		return fmt.Errorf("strategy %q stores old positions of a source, which do not fit the state of a sink "+
 			"that is fused with it: leave Fuse out, or take another strategy", s.Name)
 	}

@@ -14,14 +14,19 @@ import (
 // values: package stream gives that operator no channel.
 func (s *Step) closes() bool { return s.Sink && !s.Plain }
 
-// Closed reports whether the operator is a source with such sinks.
-func (o *Operator) Closed() bool {
+func (o *Operator) closed() bool {
 	return o.Steps[0].Source != nil && slices.ContainsFunc(o.Steps, func(s Step) bool { return s.closes() })
 }
 
+// Closed reports whether the operator is a source with such sinks.
+func (x *Instance) Closed() bool { return x.op.closed() }
+
+// Ended reports whether the operator's source has come to its end.
+func (x *Instance) Ended() bool { return x.ended }
+
 // SourceSinks returns the sinks of a Closed operator as one bolt, for its optional interfaces; else nil.
 func (x *Instance) SourceSinks() bolt.Bolt {
-	if !x.op.Closed() {
+	if !x.Closed() {
 		return nil
 	}
 	return x.saving(x.stepsWhere(true))
@@ -34,7 +39,8 @@ func (x *Instance) stepsWhere(sink bool) []*step {
 
 // finishSinks follows the last value of a source. On probation it waits, as the first value would have.
 func (x *Instance) finishSinks(ctx context.Context) error {
-	if !x.op.Closed() || x.gate != nil && !x.gate() {
+	x.ended = true
+	if !x.Closed() || x.gate != nil && !x.gate() {
 		return nil
 	}
 	for _, s := range x.stepsWhere(true) {

@@ -72,7 +72,7 @@ func (r readers) Verify(s bolt.Strategy) error {
 			return err
 		}
 	}
-	if !r.op.Closed() {
+	if !r.op.closed() {
 		return r.op.verify(s)
 	}
 	return r.op.newInstance().Verify(s)

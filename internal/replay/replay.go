@@ -162,7 +162,9 @@ func (r *replayed) wait(ctx context.Context, e *executor.Executor, spout bool) e
 		if spout {
 			at = i.Emitted
 		}
-		if at >= r.To && !i.Recovering && !r.ends || i.State == status.Finishing || i.State == status.Complete {
+		// A spout halts at its newest snapshot. After a kill its record goes on, so it never catches up.
+		arrived := at >= r.To && (spout || !i.Recovering)
+		if arrived && !r.ends || i.State == status.Finishing || i.State == status.Complete {
 			return nil
 		}
 		select {

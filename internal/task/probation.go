@@ -24,7 +24,7 @@ type firstWork struct {
 	trying, passed   bool // the operator is within its first tuple, or past it
 	withheld         bool // a run of the operator waits for the end of the probation
 	gated            bool // its sinks call awaitCommit
-	atSink           bool // a value waits there
+	atSink           bool // a value waits there, or the end of a source
 }
 
 // ReportProbation sets what a task's record says of the probation.
@@ -35,7 +35,8 @@ func (c *Core) ReportProbation(t *status.Task) {
 	}
 	first := &c.phase.first
 	hasWork := first.hasTuple || first.hasEnd || c.op.spout != nil || c.work.Kind == recovery.Finish
-	t.Eager = first.atSink || c.sink.rehearsed || first.withheld && hasWork
+	hasValue := first.atSink && !c.op.typed.Ended() // the end of a source proves nothing of its steps
+	t.Eager = hasValue || c.sink.rehearsed || first.withheld && hasWork
 	t.Feeds = c.fedOperators()
 	switch {
 	case c.op.spout != nil || c.cfg.Task.Operator.System:
@@ -128,8 +129,8 @@ func (d *sink) withheld() bool {
 	return first.withheld
 }
 
-// awaitCommit precedes the first value of a gated sink. It returns when the probation is over and the
-// sinks have taken their output over, and reports whether they may have the value.
+// awaitCommit precedes the first value of a gated sink, or the end of its source. It returns when the probation is over
+// and the sinks have taken their output over, and reports whether they may have the value.
 func (c *Core) awaitCommit() bool {
 	if c.err == nil && c.phase.onProbation() {
 		c.phase.first.atSink, c.paused = true, true

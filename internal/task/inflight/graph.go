@@ -16,6 +16,8 @@ type Link struct {
 	Edge   *topology.Edge // nil: the steps are fused
 	Call   *operator.Call // then this, unless they are bolts
 	Typed  bool           // its reader is of package stream
+
+	closed bool // it lies within an operator.Instance that is Closed
 }
 
 // A Graph holds the steps of a plan. The zero value is ready for Add.
@@ -63,7 +65,7 @@ func (g *Graph) Add(op *topology.Operator, outline []savepoint.Declared, typed *
 			g.passing[s.Name] = s
 		}
 		for _, c := range typed.Fused() {
-			g.links = append(g.links, &Link{Link: c.Link, Sender: op, Call: &c, Typed: true})
+			g.links = append(g.links, &Link{Link: c.Link, Sender: op, Call: &c, Typed: true, closed: typed.Closed()})
 		}
 	}
 	for _, l := range g.links { // the rows of a chain are those of its last bolt

@@ -93,6 +93,9 @@ func (r *routing) take(f savepoint.Flight, l *Link) {
 		count = "1 tuple in flight from " + f.From
 	}
 	why := r.misfit(&f, l)
+	if why == "" && f.Tuples > 0 && l.closed { // a tuple that the sink refused could be neither skipped nor saved again
+		why = "the sink is fused with its source, so they have nowhere to wait: run without Fuse until they are written"
+	}
 	if why == "" && f.Tuples > 0 && !r.unsure(&f) && !slices.Contains(r.choices.Drop, f.To+savepoint.FlightSuffix) {
 		count += r.bypassed(&f, l)
 	}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/askback/askback"
+	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect/files"
 	"github.com/askback/askback/connect/postgres"
 	"github.com/askback/askback/faults"
@@ -233,7 +234,36 @@ func TestFuseComesAndGoes(t *testing.T) {
 	})
 }
 
-// A savepoint is taken while the database is down, and a program with or without Fuse goes on from it.
+// A task without input is at its end at once. That must not end the probation before the other one has failed.
+func TestEndOfAFusedSourceIsNoProof(t *testing.T) {
+	t.Parallel()
+	c := newCopier(t, folder(t.TempDir()))
+	dir, drain := askback.WithDir(t.TempDir()), make(chan struct{})
+	must.Do(t, c.runFor(t, c.program(true, 1), func(func()) { close(drain) }, dir, askback.WithDrain(drain, 0)))
+
+	const tasks = 4 * inputFiles
+	broken := stream.New("copy")
+	numbers := stream.From(broken, "in", files.Read(format.JSON[int64](), c.in)).Parallel(tasks)
+	squares := stream.TryMap(numbers, "square", func(context.Context, int64) (Square, error) {
+		time.Sleep(100 * time.Millisecond) // a call that takes its time
+		return Square{}, bolt.Permanent(errors.New("a bug"))
+	})
+	stream.To(squares.Drop().Fuse(), "out", c.to.sink()).Fuse()
+	_, err := askback.Run(t.Context(), broken, dir, silent)
+	if !strings.Contains(fmt.Sprint(err), "the state has not moved") {
+		t.Fatalf("want a failed probation, got %v", err)
+	}
+	must.Get(askback.Run(t.Context(), c.program(true, tasks), dir, silent))
+	c.check(t, false)
+
+	_, err = askback.Replay(t.Context(), c.program(true, tasks), "in.0", dir, silent)
+	if !strings.Contains(fmt.Sprint(err), "is fused with its sink") {
+		t.Errorf("want a replay to be refused, got %v", err)
+	}
+}
+
+// A savepoint is taken while the database is down. A program with or without Fuse goes on from it, but tuples in flight
+// need a channel.
 func TestFusedSinkThatIsDownMoves(t *testing.T) {
 	suite.System(t)
 	t.Parallel()
@@ -246,8 +276,14 @@ func TestFusedSinkThatIsDownMoves(t *testing.T) {
 			c := newCopier(t, table)
 			c.saveWhileDown(t, c.program(way.from, 2), table, saved)
 			table.Again()
-			from := askback.WithSavepoint(saved)
-			_, err := askback.Run(t.Context(), c.program(way.to, 3), askback.WithDir(t.TempDir()), from, silent)
+			options := []askback.Option{askback.WithDir(t.TempDir()), askback.WithSavepoint(saved), silent}
+			_, err := askback.Run(t.Context(), c.program(way.to, 3), options...)
+			if !way.from { // it has left tuples in flight
+				if !strings.Contains(fmt.Sprint(err), "run without Fuse") {
+					t.Fatalf("want a refusal, got %v", err)
+				}
+				_, err = askback.Run(t.Context(), c.program(false, 3), options...)
+			}
 			must.Do(t, err)
 			c.check(t, false)
 		})
