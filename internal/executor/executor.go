@@ -376,6 +376,7 @@ func (e *Executor) begun(in *incarnation, h *checkpoint.History, under rules.Rul
 	}
 	e.setState(status.Running)
 	if e.info.Recovering = h.Incarnation > 1 && (h.Restarted || e.opt.Config.Start == nil); e.info.Recovering {
+		e.info.Repeats = true
 		e.setState(status.Restoring)
 	}
 	if under != e.rules { // they have changed while it was restored

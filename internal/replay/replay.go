@@ -162,8 +162,8 @@ func (r *replayed) wait(ctx context.Context, e *executor.Executor, spout bool) e
 		if spout {
 			at = i.Emitted
 		}
-		// A spout halts at its newest snapshot. After a kill its record goes on, so it never catches up.
-		arrived := at >= r.To && (spout || !i.Recovering)
+		// After a kill the record of a spout goes on beyond its newest snapshot, so no task catches up where it halts.
+		arrived := at >= r.To && (spout || !i.Repeats)
 		if arrived && !r.ends || i.State == status.Finishing || i.State == status.Complete {
 			return nil
 		}

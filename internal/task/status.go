@@ -118,6 +118,9 @@ func (c *Core) KeepsState() status.StateKind {
 // Promoted reports whether a standby has become this incarnation, and no large state had to be read whole for that.
 func (c *Core) Promoted() bool { return c.snapshots.promoted }
 
+// HasWork reports whether a run of the operator is due, or under way.
+func (c *Core) HasWork() bool { return c.work.Kind != 0 }
+
 // Lingers reports whether tuples that the task has emitted wait in open frames.
 func (c *Core) Lingers() bool { return c.outputs.pending() }
 
