@@ -26,7 +26,7 @@ type Info struct {
 	Quiesced   uint64        // the number of Orders.Quiesce for which it stands still; 0: it does not
 	Starved    string        // the channel that recorded order waits for, if there is one
 	Recovering bool          // this incarnation was restored and has not caught up, even if it has finished
-	Repeats    bool          // it is Recovering, and within its record or a frame
+	Repeats    bool          // it is Recovering, and has work that needs no further input
 	LogErr     error         // whose text is LogError
 	Err        error         // whose text is Error
 }
@@ -140,7 +140,7 @@ func (e *Executor) publish(in *incarnation) {
 		i.Starved = in.task.In[st.Starved].ID.String()
 	}
 	i.Recovering = st.Recovery.Open() && !in.core.Done()
-	i.Repeats = i.Recovering && (st.Replaying || in.core.HasWork())
+	i.Repeats = i.Recovering && in.core.HasWork()
 	switch {
 	case in.killed.Load(): // it is Restarting already
 	case in.core.Done():

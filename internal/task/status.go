@@ -118,8 +118,10 @@ func (c *Core) KeepsState() status.StateKind {
 // Promoted reports whether a standby has become this incarnation, and no large state had to be read whole for that.
 func (c *Core) Promoted() bool { return c.snapshots.promoted }
 
-// HasWork reports whether a run of the operator is due, or under way.
-func (c *Core) HasWork() bool { return c.work.Kind != 0 }
+// HasWork reports whether a run of the operator is under way, or its record may have timers left.
+func (c *Core) HasWork() bool {
+	return c.work.Kind != 0 || c.machine.Status().Replaying && c.cfg.Task.Operator.TimedUnder(int(c.cfg.Rules))
+}
 
 // Lingers reports whether tuples that the task has emitted wait in open frames.
 func (c *Core) Lingers() bool { return c.outputs.pending() }

@@ -16,11 +16,11 @@ import (
 	"github.com/askback/askback/stream"
 )
 
-// A busy source has recorded reads beyond its newest snapshot. A replay of the killed job ends all the same.
+// A busy job has recorded reads and dropped tuples beyond its newest snapshots. A replay ends all the same.
 func TestKilledJobIsReplayed(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "in")
-	must.Do(t, os.WriteFile(path, []byte(strings.Repeat("1\n", 1_000_000)), 0o600))
+	must.Do(t, os.WriteFile(path, []byte(strings.Repeat("1\n3\n5\n7\n8\n", 200_000)), 0o600))
 	program := func(pause time.Duration) *stream.Topology {
 		top, calls := stream.New("job"), 0
 		in := stream.Filter(stream.From(top, "in", files.Read(format.JSON[int](), path)), "slow", func(int) bool {
@@ -29,8 +29,13 @@ func TestKilledJobIsReplayed(t *testing.T) {
 			}
 			return true
 		})
-		same := stream.Map(in, "same", func(v int) int { return v }).Isolate()
-		stream.ForEach(same, "out", func(context.Context, int) error { return nil })
+		odd := stream.TryMap(in, "odd", func(_ context.Context, v int) (int, error) {
+			if v%2 == 0 {
+				return 0, errors.New("even")
+			}
+			return v, nil
+		})
+		stream.ForEach(odd.Drop(), "out", func(context.Context, int) error { return nil })
 		return top
 	}
 	dir := askback.WithDir(t.TempDir())
@@ -48,7 +53,7 @@ func TestKilledJobIsReplayed(t *testing.T) {
 	if _, err := askback.Run(ctx, program(5*time.Millisecond), dir, watch); !errors.Is(err, context.Canceled) {
 		t.Fatalf("the run has ended before its crash: %v", err)
 	}
-	for _, task := range []string{"in.0", "same.0"} {
+	for _, task := range []string{"in.0", "odd.0"} {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		if _, err := askback.Replay(ctx, program(0), task, dir); err != nil {
