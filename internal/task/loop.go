@@ -36,10 +36,7 @@ type loop struct {
 	scratch []byte                 // for signals
 	persist func(*recovery.Action) // performs those that concern the log
 	diskErr func() error           // nil unless keyed state is on disk
-
-	longList  *[]recovery.Event // where events came from; nil: it is the task's own
-	shortList []recovery.Event  // its own, meanwhile
-	fetcher   fetcher
+	fetcher fetcher
 
 	op           resolved
 	work         recovery.Action // Deliver, Poll, RunTimer or Finish, until it is done
@@ -97,39 +94,19 @@ func (l *loop) drain() {
 	actionLists.Put(actions)
 	clear(l.events)
 	l.events = l.events[:0]
-	if long := l.longList; long != nil {
-		*long, l.events, l.longList = l.events, l.shortList, nil
-		eventLists.Put(long)
-	}
-}
-
-// eventLists holds empty lists for the events of many sealed frames, as actionLists does for actions.
-var eventLists = sync.Pool{New: func() any { return new([]recovery.Event) }}
-
-// manySealed is how many frames are worth such a list.
-const manySealed = 16
-
-// borrowList moves the queue into a list of the pool, until it has been drained.
-func (l *loop) borrowList() {
-	if l.longList != nil {
-		return
-	}
-	l.longList = eventLists.Get().(*[]recovery.Event)
-	queued := l.events
-	l.events = append(*l.longList, queued...)
-	clear(queued)
-	l.shortList = queued[:0]
 }
 
 // actionLists holds the empty lists of actions of all tasks. A list grows with its task's channels, and few tasks run at a time: lists of their
 // own took 45 MB with 500 tasks, and were never in the processor's cache.
 var actionLists = sync.Pool{New: func() any { return new(recovery.Actions) }}
 
+// manySealed is how many frames are worth a fetch.
+const manySealed = 16
+
 // queueSealed queues the frames that were sealed since the last time.
 func (l *loop) queueSealed() {
 	if len(l.outputs.sealed) >= manySealed {
 		l.fetchSealed()
-		l.borrowList()
 	}
 	for i := range l.outputs.sealed {
 		s := &l.outputs.sealed[i]

@@ -27,14 +27,7 @@ type Linger struct {
 
 	adjusting  sync.Mutex
 	adjusted   time.Time
-	before     period // the one that ended then
 	scheduling scheduling
-}
-
-// A period is the time between two adjustments.
-type period struct {
-	sealed int64
-	length time.Duration
 }
 
 // New returns a Linger by which no frame waits yet.
@@ -54,10 +47,8 @@ func (l *Linger) Wait(sealed int) time.Duration {
 }
 
 func (l *Linger) adjust(now time.Time) {
-	last := period{l.sealed.Swap(0), max(shortest, now.Sub(l.adjusted))}
-	// The tasks of a wide job seal at the same moments. One period is half a wait, and may have all of that or none.
-	rate := float64(l.before.sealed+last.sealed) / (l.before.length + last.length).Seconds()
-	l.adjusted, l.before = now, last
+	rate := float64(l.sealed.Swap(0)) / max(shortest, now.Sub(l.adjusted)).Seconds()
+	l.adjusted = now
 	wait := next(time.Duration(l.wait.Load()), rate/float64(budget*runtime.GOMAXPROCS(0)), l.scheduling.short())
 	l.wait.Store(int64(wait))
 	l.next.Store(now.Add(max(shortest, wait/2)).UnixNano())
