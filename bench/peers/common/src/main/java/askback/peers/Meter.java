@@ -18,7 +18,7 @@ import org.HdrHistogram.SingleWriterRecorder;
  * one for the program, since the systems make the tasks themselves and all of them run in this virtual machine.
  */
 public final class Meter {
-    private static final int MOST = 64; // tasks
+    private static final int MOST = 256; // tasks
     private static final int APART = 16; // of longs, so that no two tasks write to one cache line
     private static final int TICK_MS = 2; // how exact the times of a recovery are
 
