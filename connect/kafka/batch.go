@@ -60,7 +60,8 @@ type unpacked struct {
 func unpack(
 	p *kmsg.FetchResponseTopicPartition, from int64, room, response int, d kgo.Decompressor,
 ) (u unpacked, err error) {
-	inPlace := len(p.RecordBatches) <= room && len(p.RecordBatches) >= response/largePart && len(p.AbortedTransactions) == 0
+	inPlace := len(p.RecordBatches) <= room && len(p.RecordBatches) >= response/largePart &&
+		len(p.AbortedTransactions) == 0
 	u.growth = 1
 	aborts := newAborts(p.AbortedTransactions)
 	for rest := p.RecordBatches; len(rest) > magicAt && u.size < room; {

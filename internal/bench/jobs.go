@@ -59,8 +59,8 @@ func (s *jobsSuite) command(r *runner) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "jobs",
 		Short: "Measure whole jobs beside a plain loop, or beside another build",
-		Long: `Jobs runs jobs from JSON files to JSON files, with default settings and a log on disk. Each is also run as a
-plain loop with encoding/json, whose results it must equal.
+		Long: `Jobs runs jobs from JSON files to JSON files, with default settings and a log on disk. Each is also run
+as a plain loop with encoding/json, whose results it must equal.
 
   sums, sums-disk     the sum of each shop and minute, with state in memory or on disk
   copy                the source, and the sink
