@@ -154,41 +154,48 @@ func newHeldTable(t *testing.T) heldTable {
 	return h
 }
 
-// eachStore runs a test with each sink that can be fused.
-func eachStore(t *testing.T, test func(t *testing.T, c *copier)) {
-	t.Run("files", func(t *testing.T) {
-		t.Parallel()
-		test(t, newCopier(t, folder(t.TempDir())))
-	})
-	t.Run("postgres", func(t *testing.T) {
-		suite.System(t)
-		t.Parallel()
-		test(t, newCopier(t, newHeldTable(t)))
-	})
-}
+func toFiles(t *testing.T) *copier { return newCopier(t, folder(t.TempDir())) }
+
+func toTable(t *testing.T) *copier { return newCopier(t, newHeldTable(t)) }
 
 var (
 	often  = askback.WithSnapshotEvery(30 * time.Millisecond)
 	silent = askback.WithLogger(slog.New(slog.DiscardHandler))
 )
 
-func TestFusedUnderKills(t *testing.T) {
+func TestFusedFiles(t *testing.T) {
 	t.Parallel()
+	testFused(t, toFiles)
+}
+
+func TestFusedTable(t *testing.T) {
+	suite.System(t)
+	t.Parallel()
+	testFused(t, toTable)
+}
+
+func testFused(t *testing.T, newCopier func(*testing.T) *copier) {
 	for _, s := range []strategy.Strategy{strategy.Backtrack, strategy.Barrier} {
-		t.Run(s.String(), func(t *testing.T) {
+		t.Run("kills under "+s.String(), func(t *testing.T) {
 			t.Parallel()
-			eachStore(t, func(t *testing.T, c *copier) {
-				seed, _ := chanceOf(t)
-				options := []askback.Option{askback.WithStrategy(s), often, silent, faults.KillPairs(8, seed)}
-				report, err := askback.Run(t.Context(), c.program(true, 2), options...)
-				must.Do(t, err)
-				if dropped := report.Totals().Dropped; report.Kills != 8 || dropped != inputs/7 {
-					t.Errorf("%d kills, and %d dropped", report.Kills, dropped)
-				}
-				c.check(t, true)
-			})
+			newCopier(t).runUnderKills(t, s)
 		})
 	}
+	t.Run("deploys", func(t *testing.T) {
+		t.Parallel()
+		newCopier(t).runThroughDeploys(t)
+	})
+}
+
+func (c *copier) runUnderKills(t *testing.T, s strategy.Strategy) {
+	seed, _ := chanceOf(t)
+	kills := faults.KillPairs(8, seed)
+	report, err := askback.Run(t.Context(), c.program(true, 2), askback.WithStrategy(s), often, silent, kills)
+	must.Do(t, err)
+	if dropped := report.Totals().Dropped; report.Kills != 8 || dropped != inputs/7 {
+		t.Errorf("%d kills, and %d dropped", report.Kills, dropped)
+	}
+	c.check(t, true)
 }
 
 // runFor runs a program until its step has had some more calls, and then calls stop. It waits for the run's end.
@@ -208,36 +215,33 @@ func (c *copier) runFor(t *testing.T, top *stream.Topology, stop func(crash func
 	return err
 }
 
-// A job gains and loses Fuse, crashes, and is rescaled.
-func TestFuseComesAndGoes(t *testing.T) {
-	t.Parallel()
-	eachStore(t, func(t *testing.T, c *copier) {
-		dir := askback.WithDir(t.TempDir())
-		drained := func(top *stream.Topology) {
-			drain := make(chan struct{})
-			must.Do(t, c.runFor(t, top, func(func()) { close(drain) }, dir, askback.WithDrain(drain, 0)))
-		}
-		drained(c.program(false, 2))
-		drained(c.program(true, 2))
-		err := c.runFor(t, c.program(true, 2), func(crash func()) { crash() }, dir)
-		if !errors.Is(err, context.Canceled) {
-			t.Fatalf("the run has ended before its crash: %v", err)
-		}
-		drained(c.program(true, 2))
-		drained(c.program(true, 3))
-		report, err := askback.Run(t.Context(), c.program(false, 1), dir, silent)
-		must.Do(t, err)
-		if dropped := report.Totals().Dropped; dropped != inputs/7 {
-			t.Errorf("%d dropped", dropped)
-		}
-		c.check(t, false)
-	})
+// runThroughDeploys has the job gain Fuse, crash, be rescaled, and lose Fuse.
+func (c *copier) runThroughDeploys(t *testing.T) {
+	dir := askback.WithDir(t.TempDir())
+	drained := func(top *stream.Topology) {
+		drain := make(chan struct{})
+		must.Do(t, c.runFor(t, top, func(func()) { close(drain) }, dir, askback.WithDrain(drain, 0)))
+	}
+	drained(c.program(false, 2))
+	drained(c.program(true, 2))
+	err := c.runFor(t, c.program(true, 2), func(crash func()) { crash() }, dir)
+	if !errors.Is(err, context.Canceled) {
+		t.Fatalf("the run has ended before its crash: %v", err)
+	}
+	drained(c.program(true, 2))
+	drained(c.program(true, 3))
+	report, err := askback.Run(t.Context(), c.program(false, 1), dir, silent)
+	must.Do(t, err)
+	if dropped := report.Totals().Dropped; dropped != inputs/7 {
+		t.Errorf("%d dropped", dropped)
+	}
+	c.check(t, false)
 }
 
 // A task without input is at its end at once. That must not end the probation before the other one has failed.
 func TestEndOfAFusedSourceIsNoProof(t *testing.T) {
 	t.Parallel()
-	c := newCopier(t, folder(t.TempDir()))
+	c := toFiles(t)
 	dir, drain := askback.WithDir(t.TempDir()), make(chan struct{})
 	must.Do(t, c.runFor(t, c.program(true, 1), func(func()) { close(drain) }, dir, askback.WithDrain(drain, 0)))
 
