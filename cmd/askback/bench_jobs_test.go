@@ -13,7 +13,7 @@ import (
 // Every job has the results of its plain loop, alone and in turns with another build.
 func TestBenchJobs(t *testing.T) {
 	suite.System(t)
-	for flags, rows := range map[string]int{"--repeat 1": 19, "--repeat 2 --only copy --against " + os.Args[0]: 2} {
+	for flags, rows := range map[string]int{"--repeat 1": 23, "--repeat 2 --only copy --against " + os.Args[0]: 2} {
 		out, progress, err := compared(t.Context(), strings.Fields("bench jobs --json --orders 3000 "+flags)...)
 		if t.Log(progress); err != nil {
 			t.Fatal(err)
