@@ -33,8 +33,13 @@ func (x *Instance) SourceSinks() bolt.Bolt {
 }
 
 // stepsWhere returns the steps that are sinks, or those that are not.
-func (x *Instance) stepsWhere(sink bool) []*step {
-	return slices.DeleteFunc(slices.Clone(x.steps), func(s *step) bool { return s.Sink != sink })
+func (x *Instance) stepsWhere(sink bool) (some []*step) {
+	for _, s := range x.steps {
+		if s.Sink == sink {
+			some = append(some, s)
+		}
+	}
+	return some
 }
 
 // finishSinks follows the last value of a source. On probation it waits, as the first value would have.
