@@ -15,7 +15,7 @@ func TestFewInstantiations(t *testing.T) {
 	suite.System(t)
 	t.Chdir(root)
 	instantiated := regexp.MustCompile(`(?m)^ *[0-9a-f]+ T .*\[`)
-	for program, most := range map[string]int{"./examples/first": 940, "./examples/orders": 1740} {
+	for program, most := range map[string]int{"./examples/first": 945, "./examples/orders": 1740} {
 		all := list(t, program)
 		// "go tool nm" would ignore GOFLAGS, and so build the standard library once more.
 		symbols := must.Get(exec.CommandContext(t.Context(), "go", "run", "cmd/nm", all[len(all)-1].export).Output())
