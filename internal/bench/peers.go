@@ -45,7 +45,7 @@ func checkPeer(s *workloads.Spec, system string) error {
 	case (nexmark || system == peers.Jet) && (s.Fault.Kind != "" || s.Rate > 0):
 		return fmt.Errorf("--peers: %s has %s with --rate max and --fault none only", system, s.Workload)
 	case s.Parallel > 64 && (system != peers.Flink || s.Parallel > 250):
-		return fmt.Errorf("--parallel %d: Flink is measured with 250 tasks at most, and the others with 64", s.Parallel)
+		return fmt.Errorf("--parallel %d: the peers are measured with 64 tasks at most, and Flink with 250", s.Parallel)
 	case s.Fault.Kind != "" && s.Fault.Kind != workloads.KillTask:
 		return fmt.Errorf("--peers: Storm and Flink can be compared with --fault none or task@%v, not %v", s.Fault.At, s.Fault)
 	}
