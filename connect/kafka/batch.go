@@ -77,7 +77,7 @@ func unpack(
 		}
 		rest = rest[length:]
 		r := run{base: b.FirstOffset, millis: b.FirstTimestamp, next: b.FirstOffset + int64(b.LastOffsetDelta) + 1, epoch: b.PartitionLeaderEpoch}
-		hidden := aborts.hide(&b)
+		hidden := aborts.hide(&b, d)
 		if r.next <= from {
 			continue
 		}
@@ -250,13 +250,27 @@ func newAborts(all []kmsg.FetchResponseTopicPartitionAbortedTransaction) aborts 
 }
 
 // hide reports whether the next batch is a marker or aborted.
-func (a *aborts) hide(b *kmsg.RecordBatch) bool {
+func (a *aborts) hide(b *kmsg.RecordBatch, d kgo.Decompressor) bool {
 	for len(a.ahead) > 0 && a.ahead[0].FirstOffset <= b.FirstOffset+int64(b.LastOffsetDelta) {
 		a.open[a.ahead[0].ProducerID], a.ahead = true, a.ahead[1:]
 	}
-	if b.Attributes&controlBit != 0 { // a producer has one transaction at a time, and this ends it
-		delete(a.open, b.ProducerID)
-		return true
+	if b.Attributes&controlBit == 0 {
+		return b.Attributes&transactionalBit != 0 && a.open[b.ProducerID]
 	}
-	return b.Attributes&transactionalBit != 0 && a.open[b.ProducerID]
+	if a.open[b.ProducerID] && isAbortMarker(b, d) {
+		delete(a.open, b.ProducerID)
+	}
+	return true
+}
+
+// isAbortMarker reports whether a control batch ends a transaction with an abort. The protocol lets a broker write
+// control records of other types, which consumers must pass over, also within a transaction.
+func isAbortMarker(b *kmsg.RecordBatch, d kgo.Decompressor) bool {
+	records, err := d.Decompress(b.Records, kgo.CompressionCodecType(b.Attributes&codecBits))
+	var first kmsg.Record
+	if err != nil || first.ReadFrom(records) != nil {
+		return false
+	}
+	var key kmsg.ControlRecordKey
+	return key.ReadFrom(first.Key) == nil && key.Type == kmsg.ControlRecordKeyTypeAbort
 }

@@ -47,6 +47,11 @@ func TestUnpackAgreesWithFranzGo(t *testing.T) {
 					records[0].Key[3] = 0
 					p.AbortedTransactions = append(p.AbortedTransactions, kmsg.FetchResponseTopicPartitionAbortedTransaction{ProducerID: b.ProducerID, FirstOffset: first})
 				}
+			} else if b.ProducerID >= 0 && rapid.IntRange(0, 3).Draw(t, "other control record") == 0 {
+				b.Attributes, records = controlBit|transactionalBit, []kmsg.Record{{Key: []byte{0, 0, 0, 9}}}
+				if !open {
+					began[b.ProducerID] = offset
+				}
 			} else {
 				if b.Attributes = rapid.SampledFrom([]int16{0, appendTimeBit}).Draw(t, "time"); b.ProducerID >= 0 {
 					if b.Attributes |= transactionalBit; !open {
