@@ -78,7 +78,9 @@ func (c *compiler) whyApart(n *node) string {
 		return c.whyFirst(n)
 	case n.guarded && !head.partitioned():
 		return "it does not follow a source of package connect, with only fused steps between them: " + leaveOut
-	case n.kind == sink && !n.plain && head.kind == source && len(o.streams) > 0:
+	case n.kind == sink && head.kind != source:
+		return fmt.Sprintf("it shares the tasks of step %q, which is not fused with a source: %s", head.name, leaveOut)
+	case n.kind == sink && !n.plain && len(o.streams) > 0:
 		return fmt.Sprintf("step %q gets values of the same source, and is not fused with it: "+
 			"declare that step Fuse too, if it can be, or %s", o.streams[0].to[0].name(), leaveOut)
 	}

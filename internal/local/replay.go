@@ -54,9 +54,9 @@ func Replay(ctx context.Context, t topology.Topology, name string, c *Config) (_
 		return replay.Result{}, fmt.Errorf("askback: task %v has no output, so its work is outside, and a replay would do it again: replay a task before it", alias)
 	}
 	if one := p.Task(alias); one != nil && len(one.Out) == 0 {
-		return replay.Result{}, fmt.Errorf("askback: task %v is fused with its sink and sends nothing, "+
+		return replay.Result{}, fmt.Errorf("askback: task %v sends nothing to other tasks, "+
 			"so its log does not say how far to replay it; "+
-			"a run with the sink apart (Isolate, or no Fuse) can be replayed", alias)
+			"if it is fused with a sink, a run with that apart (Isolate, or no Fuse) can be replayed", alias)
 	}
 	cfg := replay.Config{Plan: p, Task: alias, Skips: c.Skips, FrameSize: c.FrameSize, Logger: slogzap.New(c.Log.Handler())}
 	ctx, leave := guest.Enter(ctx, c.GivenLog)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/codec/lane"
 	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/internal/operator"
@@ -121,12 +122,27 @@ func (l *landing) send(fused bool) error {
 		// The watermarks of a call go to all outputs, so no tuple of another route may follow them.
 		if timed := l.timed && (!fused || i == len(l.routes)-1); fused == (r.Edge == nil) {
 			if err := l.sendOn(r, timed); err != nil {
-				return fmt.Errorf("%w\nthis concerns the tuples in flight to step %q: repair the program, or give them all up with --drop-state %s",
-					err, r.To, r.Flights[0].To+savepoint.FlightSuffix)
+				return l.withRemedy(err, r)
 			}
 		}
 	}
 	return nil
+}
+
+// withRemedy adds to the error of a route what the user can do. A fused sink is first called after the probation.
+// The state has then moved, and cannot move again before the import is complete.
+func (l *landing) withRemedy(err error, r *inflight.Route) error {
+	var remedy string
+	switch {
+	case bolt.IsOutage(err):
+		return err
+	case l.phase.mayRollBack():
+		remedy = "repair the program, or give them all up with --drop-state " + r.Flights[0].To + savepoint.FlightSuffix
+	default:
+		remedy = "repair the program, and keep its plan until they are written; " +
+			"a new Filter directly before that step keeps the plan, and can leave some out"
+	}
+	return fmt.Errorf("%w\nthis concerns the tuples in flight to step %q: %s", err, r.To, remedy)
 }
 
 func (l *landing) sendOn(r *inflight.Route, timed bool) (err error) {

@@ -62,6 +62,9 @@ func TestFuseIsRejected(t *testing.T) {
 			stream.To(in, "out", parts).Fuse()
 			stream.ForEach(stream.KeyBy(in, number).Count("count"), "each", ignore)
 		},
+		`shares the tasks of step "same"`: func(in of) {
+			stream.To(stream.TryMap(in.Rebalance(), "same", pass), "out", parts).Fuse()
+		},
 		`step "try" before it`: func(in of) {
 			stream.To(stream.TryMap(in, "try", pass).Drop(), "out", parts).Fuse()
 		},

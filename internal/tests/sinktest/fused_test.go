@@ -261,7 +261,7 @@ func TestEndOfAFusedSourceIsNoProof(t *testing.T) {
 	c.check(t, false)
 
 	_, err = askback.Replay(t.Context(), c.program(true, tasks), "in.0", dir, silent)
-	if !strings.Contains(fmt.Sprint(err), "is fused with its sink") {
+	if !strings.Contains(fmt.Sprint(err), "sends nothing to other tasks") {
 		t.Errorf("want a replay to be refused, got %v", err)
 	}
 }
