@@ -299,7 +299,12 @@ type debt struct {
 // places than the first time, and other frames are retained, so windows and bounds that sufficed then may not now: this
 // task could wait for the credit of one target, which waits for the turn of another, which waits for this task. The output
 // beyond the bounds is bounded by the output before the failure.
-func (m *machine) inDebt() bool { return m.standings.owed > 0 || m.trial.on() && m.repeating() }
+//
+// On trial, or without its log, a task owes the rest of its record too. Frames with a fresh determinant then wait for
+// the end of that record, so they must not keep the task from it.
+func (m *machine) inDebt() bool {
+	return m.standings.owed > 0 || (m.trial.on() || m.Snap.Lost()) && m.repeating()
+}
 
 // watchDebt updates whether this task is in debt. A replay of the record counts as a debt: it cannot stop halfway either.
 // The sources get a report if this task receives no input for a while, so in an ordinary recovery there is none. On trial they get it at once, since they
