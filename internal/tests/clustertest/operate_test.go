@@ -174,7 +174,8 @@ func (f *fixture) tapped() {
 
 // bundled: a wide topology is tapped between workers, killed and rebalanced, and no subscription is denied.
 func (f *fixture) bundled() {
-	r := f.submitTo("bundled", 2, calm, "-parallel", "9")
+	rate := nightly.Pick(calm, busy) // flows waits for two passes over the text, which is long at night
+	r := f.submitTo("bundled", 2, rate, "-parallel", "9")
 	first := func(w view.Worker, operator string) string {
 		return w.Tasks[slices.IndexFunc(w.Tasks, func(a msgid.Alias) bool { return a.Operator == operator })].String()
 	}
