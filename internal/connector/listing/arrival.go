@@ -125,6 +125,7 @@ func (l *Lister) readsLate(r Round, old *span, o *Object) bool {
 	if old.hasFoldedKey(o.fingerprint()) {
 		l.reports.rewritten.add(r, o.Key)
 	}
+	l.excuse(o)
 	return true
 }
 

@@ -43,7 +43,8 @@ type Lister struct {
 	turns     float64 // how many closed pages may be listed now
 	inherited []*note // see rescale.go
 	adopting  bool    // likewise
-	note      string  // "" if it has to be encoded again
+	lastCheck lastCheck
+	note      string // "" if it has to be encoded again
 	vanished  vanished
 	reports   reports
 }
@@ -85,7 +86,7 @@ func (l *Lister) List(ctx context.Context, r Round) error {
 	}
 	l.endAdoption()
 	l.spans = joinSmall(l.spans)
-	return nil
+	return l.checkInherited(ctx, r)
 }
 
 var errUnordered = errors.New("the store does not list in the order of the keys")

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/askback/askback/internal/connector/source"
 	"github.com/askback/askback/internal/testkit/nightly"
 )
 
@@ -190,6 +191,53 @@ func TestArrivalsBehindTheCursor(t *testing.T) {
 			w := newWorld(t, 1)
 			w.history("", 500)
 			test(w)
+		})
+	}
+}
+
+// One old task was ahead of the other, so the new task has cursors that are behind those of an inherited note.
+func TestArrivalsWhileNotesAreInherited(t *testing.T) {
+	for name, test := range map[string]struct {
+		age        time.Duration
+		restart    bool
+		isReported bool
+	}{
+		"between the cursors":                 {age: 100 * time.Hour, isReported: true},
+		"between the cursors, with a restart": {age: 100 * time.Hour, isReported: true, restart: true},
+		"behind both":                         {age: 450 * time.Hour},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, 2)
+			w.history("", 200)
+			lagging := *w.tasks[1]
+			lagging.known = maps.Clone(lagging.known)
+			read := maps.Clone(w.read)
+			w.now = w.now.Add(300 * time.Hour)
+			w.history("", 300)
+			*w.tasks[1] = lagging
+			maps.DeleteFunc(w.read, func(id ID, _ int) bool { return source.Owner(id.Key, 2) == 1 && read[id] == 0 })
+			w.rescale(1)
+			w.round(time.Minute)
+
+			key := w.now.Add(-test.age).Format("2006/01/02/15-late")
+			for source.Owner(key, 2) != 0 {
+				key += "r"
+			}
+			w.put(key, test.age)
+			if test.restart {
+				w.restart()
+			}
+			w.settle()
+			if test.isReported {
+				w.wantWarning("1 or more were not there")
+				w.put(key, 0)
+				w.settle()
+				w.wantWarning("was read before, or was reported")
+			}
+			w.wantExact()
+			if left := len(w.tasks[0].notes.Inherited); left > 0 {
+				t.Errorf("%d notes are still inherited", left)
+			}
 		})
 	}
 }

@@ -75,6 +75,7 @@ func (w *world) restart() {
 	}
 }
 
+// rescale changes the number of tasks, unless one would know too many objects: a source refuses that.
 func (w *world) rescale(tasks int) {
 	old := w.tasks
 	w.tasks = nil
@@ -92,6 +93,9 @@ func (w *world) rescale(tasks int) {
 				}
 			}
 		}
+	}
+	if slices.ContainsFunc(w.tasks, func(t *task) bool { return len(t.known) > w.config.Most }) {
+		w.tasks = old
 	}
 	w.restart()
 }
