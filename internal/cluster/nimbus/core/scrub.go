@@ -54,16 +54,19 @@ func (c *Core) hostWithoutScrubs() string {
 }
 
 // scrubbed reports whether a store was written before a scrub of a record, which may be nil. The leader of that scrub
-// may not have lived to delete it. The store of a savepoint is still the client's to read.
+// may not have lived to delete it. The store of a savepoint is still the client's to read, and a store of an earlier
+// topology of the same name may be that of a savepoint.
 func scrubbed(r *cluster.Record, id string, written time.Time) (since bool) {
 	if r == nil {
 		return false
 	}
+	isOwn := !written.Before(r.Submitted)
 	for _, h := range r.Handovers {
 		if h.Kind == cluster.ForSavepoint && h.ID == id {
 			return false
 		}
+		isOwn = isOwn || h.ID == id // the savepoint of a start is uploaded before the submission
 		since = since || h.Kind == cluster.ForScrub && h.Failed == "" && written.Before(h.At)
 	}
-	return since
+	return since && isOwn
 }

@@ -56,11 +56,14 @@ func TestNextLeaderEndsAScrub(t *testing.T) {
 	h.ends("")
 	h.lead()
 	h.pass(time.Second)
-	for id, written := range map[string]time.Time{"point": before, read: before, "upload": h.now} {
+	earlierJob := h.record().Submitted.Add(-time.Second)
+	stores := map[string]time.Time{"point": before, read: before, "upload": h.now, "earlier": earlierJob}
+	for id, written := range stores {
 		h.core.StoreFound(h.now, core.Store{Topology: "job", ID: id}, written)
 	}
 	ids := h.deletable()
-	if !slices.Contains(ids, "point") || slices.Contains(ids, read) || slices.Contains(ids, "upload") {
+	isKept := func(id string) bool { return !slices.Contains(ids, id) }
+	if isKept("point") || !isKept(read) || !isKept("upload") || !isKept("earlier") {
 		t.Errorf("the stores to delete are %v", ids)
 	}
 }
