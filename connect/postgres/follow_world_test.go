@@ -180,6 +180,7 @@ type view struct {
 	open    map[string]int64
 	closed  time.Time
 	history []string // the table after each round, while it is small
+	shown   string   // the result of text, or "" if a round has closed since
 }
 
 func newView() *view { return &view{rows: map[string]int64{}, open: map[string]int64{}} }
@@ -190,12 +191,17 @@ func (v *view) String() string {
 	return v.text()
 }
 
+// text sorts the table at most once a round. Tests poll it with the lock held, which would starve the sink otherwise.
 func (v *view) text() string {
+	if v.shown != "" {
+		return v.shown
+	}
 	var all []string
 	for _, row := range slices.Sorted(maps.Keys(v.rows)) {
 		all = append(all, row+strings.Repeat(" again", int(max(v.rows[row]-1, 1-v.rows[row]))))
 	}
-	return strings.Join(all, ";")
+	v.shown = strings.Join(all, ";")
+	return v.shown
 }
 
 func (v *view) rounds() []string {
@@ -219,6 +225,7 @@ func (v *view) take(row string, n int64, at time.Time, last bool) {
 			delete(v.rows, row)
 		}
 	}
+	v.shown = ""
 	if v.closed, v.open = at, map[string]int64{}; len(v.rows) < 20 {
 		v.history = append(v.history, v.text())
 	}
