@@ -11,6 +11,8 @@ import (
 	"github.com/askback/askback/topology"
 )
 
+var update = flag.Bool("update", false, "write docs/flags.md")
+
 // helpOf returns what a program prints for arguments that ask for help.
 func helpOf(t *testing.T, p Program, args ...string) string {
 	t.Helper()

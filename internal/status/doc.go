@@ -29,8 +29,7 @@
 //     "askback describe --json" now have it, and so do the rows of tasks in the page's templates.
 //  3. Show it: a row in internal/metrics/task.go, or a cell in internal/web/templates.
 //
-// The tests then ask you to record the new names, with -update: TestSurface of each package that
-// prints them, and TestSchema of package view, which writes docs/json.md.
+// Then run TestSchema of package view with -update, which writes docs/json.md.
 //
 // # Caveats
 //

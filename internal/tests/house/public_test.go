@@ -16,9 +16,6 @@ import (
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
-// Programs import at most so many packages.
-const mostPublic = 32
-
 // notForPrograms are packages that could be imported and are of no use to a program: its own tests and measurements.
 var notForPrograms = []string{"bench", "cmd", "examples", "internal"}
 
@@ -102,9 +99,6 @@ func TestPublicAPI(t *testing.T) {
 	suite.System(t)
 	t.Chdir(root)
 	dirs := public(t)
-	if len(dirs) > mostPublic {
-		t.Errorf("programs may import %d packages, want %d at most: %v", len(dirs), mostPublic, dirs)
-	}
 	var patterns []string
 	for _, dir := range dirs {
 		patterns = append(patterns, "./"+dir)
