@@ -330,7 +330,11 @@ func (l *line) options() []askback.Option {
 func strategies() string {
 	var all []string
 	for _, s := range strategy.All() {
-		all = append(all, fmt.Sprintf("%v (%v)", s, s.Guarantee()))
+		promise := s.Guarantee().String()
+		if s == strategy.None {
+			promise = "no guarantee" // it loses tuples in flight, and a failed source repeats some
+		}
+		all = append(all, fmt.Sprintf("%v (%s)", s, promise))
 	}
 	return strings.Join(all, ", ")
 }
