@@ -22,7 +22,7 @@ podMonitor:
   labels: {}
 
 # Besides the values below, each role takes these:
-#   imageTag                   replaces image.tag, to upgrade one role at a time
+#   imageTag                   replaces image.tag for this role
 #   args                       more flags, as in docs/settings.md
 #   env, volumeMounts          as in a container's spec
 #   podAnnotations, podLabels
