@@ -5,7 +5,7 @@ package status
 type Marks struct {
 	ConsumedMarks uint64 `json:"consumed_marks,omitempty"` // of consumed_tuples: watermarks, ends of inputs and other marks
 	EmittedMarks  uint64 `json:"emitted_marks,omitempty"`  // the same of emitted_tuples
-	AllMarks      bool   `json:"all_marks,omitempty"`      // left out: these two lack marks, such as those in the log of an earlier release
+	AllMarks      bool   `json:"all_marks,omitempty"`      // left out: these two lack some marks, which were not counted
 }
 
 // AddMarks adds those of another task.
