@@ -78,10 +78,10 @@ const (
 	width  = 118
 )
 
-// listGroups prints the flags of every program, without those that give way to the program's own.
+// listGroups prints the flags of every program, without one that the program has replaced.
 func listGroups(b *strings.Builder, own *flag.FlagSet, all bool) {
 	l := &line{}
-	flags := l.withLater(l.ours(), newFlagSet())
+	flags := l.ours(own)
 	for _, group := range flagGroups {
 		shown := slices.Clone(group.common)
 		if all {

@@ -38,7 +38,7 @@ func TestHelpAllListsEachFlagOnce(t *testing.T) {
 	help := helpOf(t, Program{}, "--kill=-1", "--secret-file=a=missing", "--help-all")
 	help = strings.ReplaceAll(help, "\n", " \n")
 	l := new(line)
-	l.withLater(l.ours(), newFlagSet()).VisitAll(func(f *flag.Flag) {
+	l.ours(newFlagSet()).VisitAll(func(f *flag.Flag) {
 		times := strings.Count(help, "\n  --"+f.Name+" ")
 		if times != 1 {
 			t.Errorf("--%s is listed %d times: put it into one of flagGroups", f.Name, times)

@@ -51,37 +51,9 @@ type line struct {
 	ourFlags, ownFlags *flag.FlagSet // that have read it
 }
 
-// later declares the flags of every program that came after programs could have flags of their own. Each gives way
-// to a program's own flag of its name, so a new flag belongs here.
-func (l *line) later() *flag.FlagSet {
-	f := newFlagSet()
-	f.BoolVar(&l.version, "version", false, "print the version of Askback in this program and its format of stored data, and do not run")
-	f.BoolVar(&l.drain, "drain", false, "go on from the log only to drain it: afterwards any function of the program may change")
-	f.BoolVar(&l.park, "park", false, "like --drain, but save the tuples in flight instead of processing them: for a program that crashes or hangs")
-	f.DurationVar(&l.drainLimit, "drain-timeout", 20*time.Second, "how long a drain may take, after Ctrl-C or SIGTERM; 0: no limit, which is the default with --drain")
-	f.StringVar(&l.creds, "creds", "", "with --server, a `file` with a user's JWT and seed (.creds)")
-	f.StringVar(&l.ca, "ca", "", "with --server, a `file` with the certificate of the server's authority; TLS is required then (default: the system's authorities)")
-	f.StringVar(&l.domain, "domain", "", "with --server, the `name` of the JetStream domain that keeps the log, such as the hub's behind a leaf node (default: the server's own)")
-	f.StringVar(&l.stateDir, "state-dir", "", "`directory` for the local files of state on disk (default: in --dir, else a temporary one)")
-	f.Var(&l.maxRecord, "max-record", "the longest record that a source accepts, in `bytes` such as 512KiB, up to 64MiB; also in workers (default 32MiB, unless the program chooses another)")
-	f.BoolVar(&l.helpAll, helpAll, false, "print the help with all flags, and do not run")
-	l.state.declare(f)
-	l.service.declare(f)
-	return f
-}
-
-// withLater adds to ours those of the later flags whose names the program does not use.
-func (l *line) withLater(ours, own *flag.FlagSet) *flag.FlagSet {
-	l.later().VisitAll(func(f *flag.Flag) {
-		if own.Lookup(f.Name) == nil {
-			ours.Var(f.Value, f.Name, f.Usage)
-		}
-	})
-	return ours
-}
-
-// ours declares the flags of every program whose names no program may use. The list is closed: see later.
-func (l *line) ours() *flag.FlagSet {
+// ours declares the flags that every program has. A program may not use their names for its own flags, except
+// for --parallel, which it may define in its own way.
+func (l *line) ours(own *flag.FlagSet) *flag.FlagSet {
 	f := newFlagSet()
 	f.StringVar(&l.server, "server", "", "`URL` of a NATS server with JetStream (default: one in this process)")
 	f.BoolVar(&l.keep, "keep", false, "leave the log on the server, and resume from the one that is there")
@@ -101,6 +73,22 @@ func (l *line) ours() *flag.FlagSet {
 	f.BoolVar(&l.json, "json", false, "end with one line of JSON; progress goes to standard error")
 	f.BoolVar(&l.plan, "plan", false, "print the plan, and do not run")
 	f.BoolVar(&l.dot, "dot", false, "print the plan as a Graphviz graph, for \"dot -Tsvg\", and do not run")
+	f.BoolVar(&l.version, "version", false, "print the version of Askback in this program and its format of stored data, and do not run")
+	f.BoolVar(&l.drain, "drain", false, "go on from the log only to drain it: afterwards any function of the program may change")
+	f.BoolVar(&l.park, "park", false, "like --drain, but save the tuples in flight instead of processing them: for a program that crashes or hangs")
+	f.DurationVar(&l.drainLimit, "drain-timeout", 20*time.Second, "how long a drain may take, after Ctrl-C or SIGTERM; 0: no limit, which is the default with --drain")
+	f.StringVar(&l.creds, "creds", "", "with --server, a `file` with a user's JWT and seed (.creds)")
+	f.StringVar(&l.ca, "ca", "", "with --server, a `file` with the certificate of the server's authority; TLS is required then (default: the system's authorities)")
+	f.StringVar(&l.domain, "domain", "", "with --server, the `name` of the JetStream domain that keeps the log, such as the hub's behind a leaf node (default: the server's own)")
+	f.StringVar(&l.stateDir, "state-dir", "", "`directory` for the local files of state on disk (default: in --dir, else a temporary one)")
+	f.Var(&l.maxRecord, "max-record", "the longest record that a source accepts, in `bytes` such as 512KiB, up to 64MiB; also in workers (default 32MiB, unless the program chooses another)")
+	f.BoolVar(&l.helpAll, helpAll, false, "print the help with all flags, and do not run")
+	if own.Lookup("parallel") == nil {
+		f.Func("parallel", "give a step another number of tasks, `STEP=N`, for as long as the flag is given; repeatable",
+			l.state.setParallel)
+	}
+	l.state.declare(f)
+	l.service.declare(f)
 	return f
 }
 
@@ -142,7 +130,8 @@ func (p *Program) parse(args []string) (*line, error) {
 
 func (p *Program) parseOnce(args []string) (*line, error) {
 	l := &line{given: map[string]bool{}, whole: args}
-	ours, own := l.ours(), p.own()
+	own := p.own()
+	ours := l.ours(own)
 	var taken []string
 	own.VisitAll(func(f *flag.Flag) {
 		if ours.Lookup(f.Name) != nil || f.Name == "help" || f.Name == "h" {
@@ -153,7 +142,7 @@ func (p *Program) parseOnce(args []string) (*line, error) {
 		return nil, fmt.Errorf("cli: the program declares %s, which every topology program has: give its flag another name", strings.Join(taken, ", "))
 	}
 	var err error
-	if l.args, err = read(args, l.withLater(ours, own), own); err != nil {
+	if l.args, err = read(args, ours, own); err != nil {
 		return nil, err
 	}
 	if l.helpAll {

@@ -28,7 +28,8 @@ type Program struct {
 	Name string
 	// About is what --help prints first: a sentence or a few.
 	About string
-	// Flags declares the program's own flags. They must not have the name of a flag that every program has. It may be
+	// Flags declares the program's own flags. They must not have the name of a flag that every program has,
+	// except for --parallel, which they then replace. It may be
 	// called twice, each time with a new set.
 	Flags func(*flag.FlagSet)
 	// Args shows in the usage line what arguments the program takes, such as "[path ...]". Default: it takes none.

@@ -42,7 +42,6 @@ func (s *stateFlags) declare(f *flag.FlagSet) {
 		s.lostAgain = append(s.lostAgain, name)
 		return nil
 	})
-	f.Func("parallel", "give a step another number of tasks, `STEP=N`, for as long as the flag is given; repeatable", s.setParallel)
 	f.Func("drop-state", "give up the state of a `STEP`, or of STEP.Field; repeatable. It counts once: to repeat it, write STEP:2", func(name string) error {
 		return s.choose(askback.WithDropState(name), []string{name}, nil, nil)
 	})
