@@ -20,13 +20,14 @@ import (
 	"github.com/askback/askback"
 	"github.com/askback/askback/internal/base/build"
 	"github.com/askback/askback/internal/base/dirsync"
+	"github.com/askback/askback/internal/stored/upgrade"
 )
 
 // The files of a kept program. Releases share these names.
 //
 //	DIR/programs/NAME/program.exe   NAME is that of local.Writers, and begins with this file's digest
 //	DIR/programs/NAME/settings      a random salt, and the record in JSON, sealed with AES-GCM
-//	DIR/programs/NAME/arguments     release 0.3 wrote this instead: each argument ends with a zero byte
+//	DIR/programs/NAME/arguments     format 7 had this instead; see upgrade.Arguments
 //	DIR/programs/NAME/tried-*       see attempt
 const (
 	keptDir       = "programs"
@@ -91,8 +92,8 @@ func (c keptCopy) readArguments(split func([]string) []setting, missing error) (
 	if err != nil {
 		return record{}, err
 	}
-	joined, whole := strings.CutSuffix(string(text), "\x00")
-	r := record{Settings: split(strings.Split(joined, "\x00"))}
+	args, whole := upgrade.Arguments(text)
+	r := record{Settings: split(args)}
 	if !whole || r.words("--keep-program", false) == nil || r.words("--dir", false) == nil {
 		return record{}, fmt.Errorf("%s is damaged", c.path(keptArguments))
 	}

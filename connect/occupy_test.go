@@ -142,15 +142,15 @@ func (o eager) Commit(ctx context.Context, records []tick, position string) erro
 	return o.ledgerOutput.Commit(ctx, records, position)
 }
 
-func TestOutputThatNeedsRecordsRuns(t *testing.T) {
+func TestOutputMustTakeAnEmptyBatch(t *testing.T) {
 	t.Parallel()
 	b, out := newBoard("a"), &ledger[tick]{positions: map[string]string{}, claims: map[string]int{}}
 	sink := connect.NewSink(func(task bolt.Task) (connect.Output[tick, tick], error) {
 		return eager{&ledgerOutput[tick]{ledger: out, task: task.Alias.String()}}, nil
 	}, connect.SinkOptions{})
 	b.add("a", 1, 2)
-	runUntil(t, copying(b.source(), sink), out, 2, true, askback.WithDir(t.TempDir()))
-	if want := []tick{{"a", 1}, {"a", 2}}; !slices.Equal(out.all(), want) {
-		t.Errorf("got %v, want %v", out.all(), want)
+	_, err := askback.Run(t.Context(), copying(b.source(), sink), askback.WithDir(t.TempDir()))
+	if !strings.Contains(fmt.Sprint(err), "Commit must take an empty batch") || len(out.all()) > 0 {
+		t.Errorf("the output has %v, and the error is %v", out.all(), err)
 	}
 }

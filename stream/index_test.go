@@ -219,7 +219,7 @@ func TestIndexChangesNoResult(t *testing.T) {
 			t.Run(kind+"/"+name, func(t *testing.T) {
 				j.kind, j.span = kind, want.span
 				j.play(t, seed, func() {
-					if maps, entries := j.indexed(); (maps > 0) != (j.rules == rules.Latest) || (entries > 0) != (maps > 0 && j.large > 0) {
+					if maps, entries := j.indexed(); maps == 0 || (entries > 0) != (j.large > 0) {
 						t.Errorf("seed %d: under rules %d the index has %d maps and %d entries", seed, j.rules, maps, entries)
 					}
 					j.rules = rules.Latest

@@ -113,19 +113,19 @@ func TestPeriodsChangeNoResult(t *testing.T) {
 
 func TestPeriodsEndWithoutReads(t *testing.T) {
 	const users = 5000
-	for under, most := range map[rules.Rules]uint64{rules.Latest: 200, rules.Sixth: 10 * users} {
+	for _, under := range []rules.Rules{rules.Latest, rules.Sixth} {
 		j := indexedJob{kind: "deduplicate", span: time.Hour, large: 8 << 10, cache: 32 << 10, rules: under}
 		j.restart(t)
 		for i := range users {
 			j.push(i, i, i)
 		}
-		if n := j.inPeriods(); n > users-100 != (under == rules.Latest) || n > 0 != (under == rules.Latest) {
+		if n := j.inPeriods(); n <= users-100 {
 			t.Errorf("rules %d: periods have %d keys", under, n)
 		}
 		j.rules = rules.Latest
 		j.restart(t)
 		j.push(0, 7, 1000)
-		if j.advance(afterMillis(1e7)); j.misses() > most || j.store.Len() > 10 || len(j.results) != users {
+		if j.advance(afterMillis(1e7)); j.misses() > 200 || j.store.Len() > 10 || len(j.results) != users {
 			t.Errorf("rules %d: %d reads, %d entries are left, %d results", under, j.misses(), j.store.Len(), len(j.results))
 		}
 	}

@@ -3,7 +3,6 @@
 package files
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -15,8 +14,6 @@ import (
 	"github.com/askback/askback/format"
 	"github.com/askback/askback/internal/connector/source"
 	"github.com/askback/askback/internal/connector/source/reading"
-	"github.com/askback/askback/internal/savepoint"
-	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/testkit/must"
 )
@@ -52,32 +49,14 @@ func TestClusterGoesOnFromRelease02(t *testing.T) {
 			t.Fatalf("with %d files: the tasks %v read, want %d; warnings: %q", files, have, readers, h.said())
 		}
 	}
-	// A rollback must not give release 0.2 files in other tasks than it expects them: it would read them again.
-	refusedBy02 := func(want bool) {
-		t.Helper()
-		refused := false
-		for _, task := range h.tasks {
-			left := must.Get(task.reader.(savepoint.Carrier).Leave())
-			refused = refused || bytes.Contains(left, []byte("a later release"))
-			if bytes.Contains(left, stored.AppendText(nil, follow.SoleGroup)) || !source.Inspect(left, func(string, json.RawMessage, bool) {}) {
-				t.Fatalf("a task leaves %q", left)
-			}
-		}
-		if refused != want {
-			t.Fatalf("release 0.2 refuses the positions: %v", refused)
-		}
-	}
 	round(12, 3, true)
 	h.kill()
 	h.rules = rules.Latest
 	round(16, 3, true)
-	refusedBy02(false)
 	h.rescale(3, true)
 	round(20, 1, false)
-	refusedBy02(true)
 	h.rescale(1, true)
 	round(22, 1, false)
-	refusedBy02(false)
 	h.rescale(3, false)
 	round(24, 3, false)
 }

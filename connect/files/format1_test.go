@@ -11,7 +11,7 @@ import (
 	"github.com/askback/askback/internal/testkit/must"
 )
 
-// Under the first rules the source emits and stores what release 0.1 did. Under the latest it goes on from each of these
+// Under the first rules the source emits what release 0.1 did. Under the latest it resumes from each of these
 // positions: with a file that is begun as it was begun, and with the others by their content.
 func TestFirstRules(t *testing.T) {
 	t.Chdir(t.TempDir())
@@ -46,18 +46,17 @@ func TestFirstRules(t *testing.T) {
 	s := under()
 	for n, position := range positions {
 		at := must.Get(hex.DecodeString(position))
-		if got := s.Position(nil); !slices.Equal(got, at) {
-			t.Errorf("after %d lines the position is %x, want %x", n, got, at)
-		}
+		own := s.Position(nil)
 		for lines := []string(nil); len(lines) == 0 && n < len(first); {
 			lines = must.Get(next(t, s))
 		}
-		old := under()
-		must.Do(t, old.Seek(at))
-		expect(t, all(t, old), first[n:]...)
-
 		begun := (n + 1) / 2 // files
 		want := slices.Concat(first[n:min(2*begun, len(first))], slices.Concat(latest[begun:]...))
+		for _, at := range [][]byte{at, own} {
+			old := under()
+			must.Do(t, old.Seek(at))
+			expect(t, all(t, old), first[n:]...)
+		}
 		later := opened(t, Spout("in"), 0, 1)
 		must.Do(t, later.Seek(at))
 		expect(t, all(t, sought(t, Spout("in"), later)), want...)

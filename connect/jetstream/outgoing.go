@@ -82,7 +82,7 @@ func (s *publisher) compose(id msgid.ID, msg Message) (m outgoing, err error) {
 		}
 	}
 	m = outgoing{id: id, given: msg.ID != "", alone: s.InFlight == 1}
-	if k := s.Here(); k.Last == id && !s.AtLeastOnce && rules.Rules(s.task.Rules).ProvesOutput() {
+	if k := s.Here(); k.Last == id && !s.AtLeastOnce {
 		m.check = k
 		s.recent.Note(k)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/askback/askback/internal/connector/source/position"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/stored/upgrade"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/tuple"
 )
@@ -25,12 +26,6 @@ type cursor struct {
 	// storedUnits are those of the position that was parsed; see reading.Units.
 	storedUnits []byte
 }
-
-// The forms of a position. The first ends with the offset.
-const (
-	firstForm    = 1
-	positionForm = stored.JetStreamPosition
-)
 
 // Flags of a position.
 const (
@@ -56,14 +51,11 @@ func (t *task) Position(dst []byte) []byte {
 	if len(units) > 0 {
 		flags |= flagUnits
 	}
-	form, numbers := byte(positionForm), []uint64{
+	numbers := []uint64{
 		uint64(t.parallel), t.span.start, t.span.end, t.next, uint64(t.offset),
 		flags, uint64(t.span.since), t.span.witness.seq, uint64(t.span.witness.time), t.span.base, t.span.holes, t.passed,
 	}
-	if !t.rules.StreamHasWitness() {
-		form, numbers = firstForm, numbers[:5]
-	}
-	dst = append(dst, form)
+	dst = append(dst, stored.JetStreamPosition)
 	dst = binary.BigEndian.AppendUint64(dst, t.print())
 	dst = binary.BigEndian.AppendUint64(dst, uint64(t.span.created))
 	for _, n := range numbers {
@@ -112,17 +104,19 @@ func (t *task) parse(data []byte, tasks int) (span, cursor, error) {
 		return span{}, cursor{}, fmt.Errorf("%w: %s", spout.ErrPosition, fmt.Sprintf(format, args...))
 	}
 	r := position.Reader{B: data}
+	first := len(data) > 0 && data[0] == upgrade.FirstPosition
+	if first {
+		r.B = upgrade.JetStream(data)
+	}
 	form, print, created := r.Byte(), r.BigEndian(8), r.BigEndian(8)
-	if r.Bad || form != firstForm && form != positionForm {
+	if r.Bad || form != stored.JetStreamPosition {
 		return bad("%.40x", data)
 	}
 	parallel := r.Uvarint() // from here on in the order of Position
 	of := span{created: int64(created), start: r.Uvarint(), end: r.Uvarint()}
-	at, offset, flags := cursor{next: r.Uvarint()}, r.Uvarint(), uint64(0)
-	if form != firstForm {
-		flags, of.since, of.witness = r.Uvarint(), int64(r.Uvarint()), stamp{r.Uvarint(), int64(r.Uvarint())}
-		of.base, of.holes, at.passed = r.Uvarint(), r.Uvarint(), r.Uvarint()
-	}
+	at, offset, flags := cursor{next: r.Uvarint()}, r.Uvarint(), r.Uvarint()
+	of.since, of.witness = int64(r.Uvarint()), stamp{r.Uvarint(), int64(r.Uvarint())}
+	of.base, of.holes, at.passed = r.Uvarint(), r.Uvarint(), r.Uvarint()
 	if flags&flagEarlier != 0 {
 		at.earlier = position.ReadPassed(&r)
 	}
@@ -140,6 +134,6 @@ func (t *task) parse(data []byte, tasks int) (span, cursor, error) {
 	}
 	of.counted = flags&flagCounted != 0
 	at.offset = int(offset)
-	at.loose = flags&flagLoose != 0 || form == firstForm && offset > 0 && len(t.subjects) > 0
+	at.loose = flags&flagLoose != 0 || first && offset > 0 && len(t.subjects) > 0
 	return of, at, nil
 }

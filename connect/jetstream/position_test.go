@@ -17,7 +17,9 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/bolt/bolttest"
 	"github.com/askback/askback/connect/jetstream"
+	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/internal/stored/rules"
+	"github.com/askback/askback/internal/stored/upgrade"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/stream"
@@ -81,13 +83,13 @@ func TestLinesOfSubject(t *testing.T) {
 	source := func() *jetstream.Source[spout.Spout] {
 		return jetstream.Spout(nc, "s", jetstream.Data).Subjects("s.a").Lines().Ends()
 	}
-	for _, upgrade := range []int{0, 4, 100} { // after so many lines
+	for _, switchAt := range []int{0, 4, 100} { // after so many lines
 		var position []byte
 		out := bolttest.NewEmitter("data")
 		for err := error(nil); err != io.EOF; {
-			under, form := rules.First, byte(1)
-			if len(out.Rows("")) >= upgrade {
-				under, form = rules.Latest, 2
+			under := rules.First
+			if len(out.Rows("")) >= switchAt {
+				under = rules.Latest
 			}
 			s := openUnder(t, under, source())
 			if position != nil {
@@ -96,7 +98,7 @@ func TestLinesOfSubject(t *testing.T) {
 			if err = readOne(t, s, out); err != io.EOF {
 				must.Do(t, err)
 			}
-			if position = s.Position(nil); position[0] != form {
+			if position = s.Position(nil); position[0] != stored.JetStreamPosition {
 				t.Fatalf("position %x under rules %d", position, under)
 			}
 			must.Do(t, s.(io.Closer).Close())
@@ -106,6 +108,7 @@ func TestLinesOfSubject(t *testing.T) {
 
 	// Release 0.1 named the number behind the message before: here 5, in the middle of message 8.
 	position := openUnder(t, rules.First, source()).Position(nil)[:17]
+	position[0] = upgrade.FirstPosition
 	for _, n := range []uint64{1, 1, 12, 5, 2} { // tasks, start, end, next, offset
 		position = binary.AppendUvarint(position, n)
 	}

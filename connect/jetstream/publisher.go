@@ -326,7 +326,7 @@ func (s *publisher) Checkpoint() ([]byte, error) {
 // is safe too, but has that run search the stream as for release 0.1, which may end in a refusal.
 func (s *publisher) blankLedger() ([]byte, error) {
 	info, err := s.describe(context.Background())
-	if err != nil || !rules.Rules(s.task.Rules).ProvesOutput() {
+	if err != nil {
 		return nil, nil
 	}
 	l := ledger{Topology: s.task.Topology, Run: cmp.Or(s.task.Run, s.Run), Placed: true, Relic: s.renewRelic(info),

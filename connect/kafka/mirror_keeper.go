@@ -280,7 +280,7 @@ func (k *copyKeeper) showDoubt() {
 	switch {
 	case k.ledger.Asks == 0, k.ledger.Renews:
 	case !rules.Rules(k.task.Rules).MirrorsHeal():
-		when = "drain the job and start it again, since an earlier release began its log"
+		when = "drain the job and start it again, which upgrades its log"
 	case time.Since(k.doubted) > unanswered:
 		when = "it does so once it has computed them. If a type wraps the mirror, start with --drop-state " +
 			k.writer.Step() + "-rows"

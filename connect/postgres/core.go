@@ -8,7 +8,6 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/connector/sink"
-	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/msgid"
 )
 
@@ -126,9 +125,6 @@ func (s *core) describe(ctx context.Context) (err error) {
 	}
 	return s.readCollations(ctx)
 }
-
-// proves reports whether the position gets a proof.
-func (s *core) proves() bool { return rules.Rules(s.db.task.Rules).ProvesOutput() }
 
 // TakeOver implements gather.Heir. The field of Config would hide the runtime's method.
 func (s *core) TakeOver(ctx context.Context) error { return s.rt.TakeOver(ctx) }

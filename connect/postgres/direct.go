@@ -140,7 +140,7 @@ func (s *direct) Finish(ctx context.Context, _ bolt.Emitter) error { return s.wh
 // Checkpoint writes what is gathered: rows that a snapshot covers do not come again.
 func (s *direct) Checkpoint() ([]byte, error) {
 	err := s.whole(s.flush(s.Context()))
-	if err == nil && s.WriteAgain && s.At.IDs.Empty() && markOf(s.position) != "" && s.proves() {
+	if err == nil && s.WriteAgain && s.At.IDs.Empty() && markOf(s.position) != "" {
 		// No commit has replaced the position. Its ids stay, so that a fresh run is still refused.
 		err = s.moveTo(s.Context(), markOf(s.position)+"|", func(transaction) error { return nil })
 	}
@@ -171,7 +171,7 @@ func (s *direct) flush(ctx context.Context) error {
 }
 
 func (s *direct) textOf(at sink.Position) string {
-	if len(at.Sums) == 0 || !s.proves() {
+	if len(at.Sums) == 0 {
 		return at.IDs.String()
 	}
 	sums, _ := at.Sums.MarshalJSON() // it has no errors

@@ -177,9 +177,7 @@ func (s *held) Abort(ctx context.Context) error {
 	if err := cmp.Or(s.db.refused, s.broken, s.compare()); err != nil {
 		return err
 	}
-	if s.holder = ""; s.proves() {
-		s.holder = strconv.FormatUint(rand.Uint64(), 36)
-	}
+	s.holder = strconv.FormatUint(rand.Uint64(), 36)
 	return s.advance(ctx, s.moved, s.movedBy, func(tx transaction) error { return s.discard(tx, s.db.task.Alias, s.closed.Last) })
 }
 

@@ -157,7 +157,7 @@ func (t *target) net(tx transaction, b *backlog) error {
 	var keyless bool
 	err := hashing(tx, func() error { return t.db.row(tx.ctx, tx.tx, statement).Scan(&fewer, &keyless) })
 	if err == nil && keyless {
-		return misfit("an earlier release has staged writes that it refuses")
+		return misfit("it rejects writes that were staged in an earlier format")
 	}
 	b.Writes -= fewer
 	return err

@@ -48,7 +48,7 @@ func (m *mirror) review() {
 	case l.Shape != m.layout.Shape:
 		m.doubt(fmt.Sprintf("it was written as %s, and the job now has %s", l.Shape, m.layout.Shape))
 	case l.Types == "" && slices.Contains(m.targets[0].nullsSide, true):
-		m.doubt("an earlier release has written zero values for the missing side of a join")
+		m.doubt("it may have zero values for the missing side of a join")
 	case l.Types == "", hasAll && l.Forms == m.layout.Forms:
 		l.layout = m.layout
 	case l.Types != m.layout.Types:
@@ -62,7 +62,7 @@ func (m *mirror) review() {
 func (m *mirror) reviewKeys(batch []write) {
 	if m.doubts.oldKeys && slices.ContainsFunc(batch, write.hasZeroMark) {
 		m.doubts.oldKeys = false
-		m.doubt("an earlier release has written it")
+		m.doubt("its keys have an earlier format")
 	}
 }
 
@@ -118,7 +118,7 @@ func (m *mirror) showDoubt() {
 	case m.ledger.Asks == 0:
 		m.warnOfSuspicion()
 	case !m.rules.MirrorsHeal():
-		m.show(fmt.Errorf(waits, m.of.Table, "drain the job and start it again, since an earlier release began its log"))
+		m.show(fmt.Errorf(waits, m.of.Table, "drain the job and start it again, which upgrades its log"))
 	case time.Since(m.doubts.since) > unanswered:
 		m.show(fmt.Errorf(waits, m.of.Table, "it does so once it has computed them, unless a type wraps the mirror"))
 	}

@@ -190,7 +190,7 @@ func (in *input) admit(r listing.Round, known connect.Known[position]) (l connec
 	room := in.room(r, known)
 	slices.SortFunc(fresh, listing.Compare)
 	if room == 0 && len(fresh) > 0 && in.isStuck(known) {
-		return l, in.fullError(r, fresh[0].Key)
+		return l, in.fullError(fresh[0].Key)
 	}
 	in.waits = len(fresh) > room || !in.lister.Complete()
 	l = connect.Listing[position]{Partitions: in.partitions(known), Final: !in.watch && !in.waits, AtOnce: in.atOnce}
@@ -230,11 +230,8 @@ func (in *input) isStuck(known connect.Known[position]) bool {
 	return true
 }
 
-func (in *input) fullError(r listing.Round, key string) error {
-	remedy := "remove those that it has read or given up, or Exclude them, or give the source more tasks"
-	if r.Notes.Refused {
-		remedy = "drain the job once (--drain), which lifts this limit of release 0.3"
-	}
+func (in *input) fullError(key string) error {
+	const remedy = "remove those that it has read or given up, or Exclude them, or give the source more tasks"
 	return bolt.Outage(fmt.Errorf("%s waits, since the task knows %d objects: %s", in.bucket.Address(key), in.most,
 		remedy))
 }
@@ -294,10 +291,7 @@ func (in *input) newPartitions(r listing.Round, known connect.Known[position], o
 			r.Warn("an object was replaced",
 				fmt.Errorf("%s has other content now, and is read whole as a new one", in.bucket.Address(o.Key)))
 		}
-		start := position{File: &listed{Size: o.Size}}
-		if !r.Notes.Refused {
-			start.File.Modified = o.Time / int64(time.Second)
-		}
+		start := position{File: &listed{Size: o.Size, Modified: o.Time / int64(time.Second)}}
 		all = append(all, connect.Partition[position]{Name: nameOf(o.ID), End: o.Size, Start: start, Group: o.Key})
 	}
 	return all, nil

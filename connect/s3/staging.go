@@ -19,7 +19,7 @@ import (
 //	outside   _askback/PREFIX/_jobs/, the default. At the top of the bucket, since any other folder may be a table.
 //	inside    PREFIX/_askback/, where release 0.3 has staged
 //
-// A sink stays inside once it has begun there, so that its rights still suffice and 0.3 can take the job back.
+// A sink stays inside once it has begun there, so that its rights still suffice.
 // A new sink begins there if its prefix is the whole bucket, or it may not write outside.
 
 // stagingFolder begins with an underscore, so query engines pass over it.
@@ -152,7 +152,8 @@ func (o *output) locate(ctx context.Context) (staging, error) {
 	case err != nil && !bucket.Denied(err):
 		return staging{}, err
 	case len(within) > 0 && len(without) > 0:
-		return o.choose(ctx, inside, outside)
+		return staging{}, bolt.Permanent(fmt.Errorf("the sink has staged both in %v and in %v: keep the folder "+
+			`whose objects head-N have the newest "position", and remove the other`, inside, outside))
 	case len(within) > 0:
 		return inside, nil
 	case len(without) > 0:
@@ -183,29 +184,6 @@ func (o *output) defaults() (inside, outside staging) {
 func (o *output) stagesInside() bool {
 	inside, _ := o.defaults()
 	return o.staging == inside
-}
-
-// choose returns the staging with the later commit. Both have heads if release 0.3 has run a job that began outside.
-func (o *output) choose(ctx context.Context, inside, outside staging) (staging, error) {
-	within, err := inside.census(ctx, noCell)
-	if err != nil {
-		return staging{}, err
-	}
-	without, err := outside.census(ctx, noCell)
-	if err != nil {
-		return staging{}, err
-	}
-	home, other, left := inside, outside, without.staged
-	if without.used.After(within.used) {
-		home, other, left = outside, inside, within.staged
-	}
-	if !left.IsZero() {
-		o.warnOnce(fmt.Sprintf("s3: the sink stages in %v, and %v has records that are not published. If it is an "+
-			"old copy, remove it. Else move it to FOLDER/%s/%s/, and run a topology of that name locally and "+
-			"without input, whose sink has this name, prefix and format, TakeOver and Staging(FOLDER)",
-			home, other, o.task.Topology, o.task.Alias.Operator))
-	}
-	return home, nil
 }
 
 // checkChosen refuses to begin in a chosen staging while the sink's position and records are in a default one.

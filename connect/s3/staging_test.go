@@ -99,13 +99,15 @@ func releasedJob(t *testing.T, p *place) {
 	f.write()
 	p.front.Set(nil)
 	if outside := p.Keys(t, p.bucket, "_askback/"); len(outside) > 0 {
-		t.Errorf("release 0.3 would not find %v", outside)
+		t.Errorf("the sink has begun to stage outside: %v", outside)
 	}
 	p.move(inside, p.bucket, staging)
 	f.write()
 
-	// Release 0.3 refuses the job now, and leaves an empty head.
+	// A second staging is rejected, since either may have records that are not published.
 	p.Put(t, p.bucket, inside+"head-0", []byte(`{"version":1,"epoch":1,"writer":"0000000001-00000000000000aa"}`))
+	f.start(1, format.Text()).says("has staged both in")
+	p.Delete(t, p.bucket, inside+"head-0")
 	f.write()
 	if f.check(); warnings.Load() > 0 {
 		t.Errorf("%d warnings", warnings.Load())

@@ -19,8 +19,6 @@ type Options struct {
 	// MaxRecord is the largest record of a snapshot in bytes; default 256 KiB, and never more than the log
 	// takes. Determinant records wait behind one such append, hence no larger by default.
 	MaxRecord int
-	// Inline lets an increment that fits into its commit record go there, without chunks. Formats before 8 lack that.
-	Inline bool
 	// ID names this writer among all that ever open the alias; default: stored.NewWriter. A simulation sets it.
 	ID uint64
 	// Pause is called before the attempt-th try (2, 3 …) of an append without an answer, to wait a little: this

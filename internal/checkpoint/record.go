@@ -144,7 +144,7 @@ type commit struct {
 	full   bool
 	prev   link // the snapshot that it builds on, unless it is full
 
-	inline []byte // the rest of the body: an increment that has no chunks; see Options.Inline
+	inline []byte // the rest of the body: an increment that fits here, and so has no chunks
 }
 
 // A link names a committed snapshot.

@@ -42,7 +42,7 @@ func (w *Writer) Begin(parts [][]byte, full bool) *Upload {
 	}
 	w.number++
 	w.upload = &Upload{w: w, id: w.number, full: full, parts: append([][]byte(nil), parts...), after: w.after, keep: w.next}
-	if !full && w.opt.Inline {
+	if !full {
 		w.upload.inlineIfSmall()
 	}
 	if full {

@@ -333,7 +333,6 @@ func (e *Executor) open(ctx context.Context, standby *task.Standby) (cfg task.Co
 	cfg.Panics, cfg.Failed, cfg.Outage = &e.panics, e.parking.failed, e.parking.outage
 	info := e.Info()
 	opt := e.opt.LogOption
-	opt.Inline = cfg.Rules.InlinesIncrements()
 	opt.AtLeast = max(opt.AtLeast, info.Incarnation+1) // a log that went back has lost some
 	if cfg.Start != nil {
 		opt.AtLeast = max(opt.AtLeast, cfg.Start.Incarnation+1)

@@ -47,8 +47,9 @@ func Open(ctx context.Context, dir string) (job *Job, err error) {
 	} else if err != nil {
 		return nil, err
 	}
-	if stamp, _ := os.ReadFile(filepath.Join(dir, stored.Key)); stored.FormatOf(strings.TrimSpace(string(stamp))) < natslog.NotesStops { // and stamp it
-		return nil, fmt.Errorf("%s is of an earlier release: build its program with this one, and run it, with --drain if it shall not go on", dir)
+	if stamp, _ := os.ReadFile(filepath.Join(dir, stored.Key)); stored.FormatOf(strings.TrimSpace(string(stamp))) < natslog.NotesStops {
+		return nil, fmt.Errorf("%s has a format without savepoints: rebuild its program, and run that, "+
+			"with --drain if the job shall stay stopped", dir)
 	}
 	locked := func(err error) bool { return errors.Is(err, embed.ErrLocked) }
 	err = retry.Do(ctx, retry.Policy{Min: 10 * time.Millisecond, Max: 200 * time.Millisecond, For: 10 * time.Second, Again: locked}, func() error {
@@ -71,7 +72,7 @@ func running(dir string) *Job {
 }
 
 func stopped(ctx context.Context, dir string) (*Job, error) {
-	server, err := embed.Start(embed.Options{Dir: dir, Inventory: inventory.New(inventory.Options{})})
+	server, err := embed.Start(embed.Options{Dir: dir, KeepStamp: true, Inventory: inventory.New(inventory.Options{})})
 	if err != nil {
 		return nil, err
 	}

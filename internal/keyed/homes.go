@@ -1,7 +1,6 @@
 package keyed
 
 import (
-	"math"
 	"reflect"
 	"strings"
 	"unsafe"
@@ -93,19 +92,17 @@ func (s *Store) Track(m *Map, c *Caller, alike bool) (err error) {
 		s = s.of
 	}
 	h := &Homes{caller: c, m: m, alike: alike}
-	if s.rules.StoresHomes() {
-		key := reflect.TypeFor[string]()
-		if h.ledgers = s.opened(hiddenName); h.ledgers == nil {
-			if h.ledgers, err = s.open(hiddenName, key, reflect.TypeFor[ledger]()); err != nil {
-				return err
-			}
-		}
-		if !m.kind.text {
-			key = reflect.TypeFor[uint64]()
-		}
-		if h.records, err = s.open(m.name+"."+hiddenName, key, reflect.TypeFor[Home]()); err != nil {
+	key := reflect.TypeFor[string]()
+	if h.ledgers = s.opened(hiddenName); h.ledgers == nil {
+		if h.ledgers, err = s.open(hiddenName, key, reflect.TypeFor[ledger]()); err != nil {
 			return err
 		}
+	}
+	if !m.kind.text {
+		key = reflect.TypeFor[uint64]()
+	}
+	if h.records, err = s.open(m.name+"."+hiddenName, key, reflect.TypeFor[Home]()); err != nil {
+		return err
 	}
 	if m.homes, c.maps = h, append(c.maps, h); c.restored {
 		h.load()
@@ -118,9 +115,7 @@ func (m *Map) Homes() *Homes { return m.homes }
 
 func (h *Homes) load() {
 	h.ledger, h.m.tracker = ledger{}, h
-	if h.ledgers == nil {
-		h.Since = math.MaxUint64
-	} else if stored := h.ledgers.Peek(bytesOf(h.m.name)); stored != nil {
+	if stored := h.ledgers.Peek(bytesOf(h.m.name)); stored != nil {
 		h.ledger = *(*ledger)(stored)
 	} else if h.m.len > 0 {
 		h.Since = h.m.nextSeq
@@ -131,9 +126,8 @@ func (h *Homes) load() {
 func (h *Homes) review() { h.plain = h.Use&(Keyed|Broadcast) == Keyed && h.Claims == [3]int64{} }
 
 func (h *Homes) save() {
-	if h.review(); h.ledgers != nil {
-		*(*ledger)(h.ledgers.At(bytesOf(h.m.name))) = h.ledger
-	}
+	h.review()
+	*(*ledger)(h.ledgers.At(bytesOf(h.m.name))) = h.ledger
 }
 
 // Note adds to the uses of the map.
@@ -146,7 +140,7 @@ func (h *Homes) Note(u Use) {
 
 // Forget makes all entries Unknown, except those of a broadcast: the tuples are routed by other keys.
 func (h *Homes) Forget() {
-	if h.records == nil || h.Use.Has(Broadcast) {
+	if h.Use.Has(Broadcast) {
 		return
 	}
 	(&Raw{Map: h.records}).Clear()
@@ -221,7 +215,7 @@ func (h *Homes) lookUp(q probe) Home {
 }
 
 func (h *Homes) record(q probe) *Home {
-	if h.records == nil || h.records.len == 0 {
+	if h.records.len == 0 {
 		return nil
 	}
 	return (*Home)(h.records.Get(h.records.probeAs(q)))

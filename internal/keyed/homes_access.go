@@ -119,7 +119,7 @@ func (h *Homes) settle(q probe, home Home) {
 		h.Note(Keyed | Subkeys)
 	}
 	switch {
-	case h.records == nil || h.Use.Pinned():
+	case h.Use.Pinned():
 	case home.Claim == Unknown && (h.Use&(Keyed|Broadcast) == 0 || h.alike && h.Use&(Subkeys|Broadcast) == 0):
 		h.Since = h.m.nextSeq // the entries before it are Unknown too, or move by their keys in either case
 		h.save()

@@ -40,12 +40,9 @@ func TestCostOfHomes(t *testing.T) {
 	}
 }
 
-// The log of a release stays readable by it, and its entries stay Unknown under the latest rules.
-func TestNoHomesUnderEarlierRules(t *testing.T) {
-	was, _ := trackedCounts(rules.Sixth, true, "/a")
-	if u := was.tables[0].homes.Uses(); len(was.tables) != 1 || !u.Has(Subkeys|HasUnknown) {
-		t.Errorf("%d maps, used as %b", len(was.tables), u)
-	}
+// Entries that were stored without homes, as up to format 6, are Unknown.
+func TestEntriesWithoutHomes(t *testing.T) {
+	was, _ := trackedCounts(rules.Sixth, false, "/a")
 	was.Begin(true)
 	must.Get(was.Step(1 << 20))
 	s := NewStore(rules.Latest)

@@ -208,7 +208,7 @@ func (s *Store) Size() (n int) {
 func (s *Store) Sizes(yield func(name string, entries, bytes int)) {
 	for _, t := range s.tables {
 		size := t.size()
-		if t.homes != nil && t.homes.records != nil && t.homes.records.nextSeq > 0 {
+		if t.homes != nil && t.homes.records.nextSeq > 0 {
 			size += t.homes.records.size()
 		}
 		if ofStep(t.name) {

@@ -149,7 +149,7 @@ func (r *run) openRecord(ctx context.Context) (log *natslog.Log, err error) {
 			return nil, fmt.Errorf("askback: the log of the run: %w", err)
 		}
 		guard := inventory.New(inventory.Options{})
-		r.server, err = embed.Start(embed.Options{Dir: c.Dir, SyncInterval: syncInterval, Inventory: guard})
+		r.server, err = embed.Start(embed.Options{Dir: c.Dir, KeepStamp: true, SyncInterval: syncInterval, Inventory: guard})
 		if err != nil {
 			return nil, err
 		}

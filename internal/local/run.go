@@ -209,6 +209,7 @@ func (r *run) open(ctx context.Context) (err error) {
 		r.server, err = embed.Start(embed.Options{
 			Dir: r.opt.Dir, SyncAlways: r.opt.Durability == power, SyncInterval: syncInterval, MaxPayload: r.opt.MaxPayload,
 			OnStore:   r.onStore,
+			KeepStamp: r.strategy.Log != nil, // see stamp
 			Inventory: inventory.New(inventory.Options{Always: r.opt.Durability == power, Accept: r.onDamage}),
 		})
 		if err != nil {

@@ -56,7 +56,7 @@ func (r *run) stopToScrub(ctx context.Context, answer func(error)) {
 // saveToScrub makes one attempt at the savepoint, and makes sure that this program can begin from it.
 func (r *run) saveToScrub(ctx context.Context, s *scrub) error {
 	if r.server == nil || r.life.Outdated() {
-		return errors.New("its log is on another server, or of an earlier release: stop it, and start it with --dir")
+		return errors.New("its log is on another server, or has an earlier format: stop it, and start it with --dir")
 	}
 	id, store, err := r.makeStore(ctx)
 	if err != nil {

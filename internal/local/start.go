@@ -197,7 +197,7 @@ func (r *run) parting(ctx context.Context) (*savepoint.Manifest, savepoint.Block
 // cannotMove returns the error of a run that needs a parting savepoint, and finds none.
 func (r *run) cannotMove(choices savepoint.Choices) error {
 	const anew = ", or begin anew in another directory or under another name"
-	why := "the last run was not drained, or by a release without savepoints: run the earlier program, " +
+	why := "the last run was not drained, or left no savepoint: run the earlier program, " +
 		"built with this release, with --drain (askback.WithDrain), and then this one" + anew +
 		"; if that program crashes or hangs, take --park (askback.WithPark) in place of --drain"
 	switch {

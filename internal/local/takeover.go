@@ -21,7 +21,8 @@ import (
 )
 
 // A run takes over a log that another program, or an earlier release, may have written. It changes the
-// log's label only when it has shown that it can go on from there, so the earlier program always can.
+// log's label only when it has shown that it can resume from there. Until then the earlier program,
+// built with this release, can still resume.
 
 // planOf returns the versions of a plan by stored format.
 func planOf(p *topology.Plan) func(format int) uint64 {
@@ -82,6 +83,9 @@ func (r *run) follow(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := r.stamp(ctx); err != nil {
+		return err
+	}
 	if r.found == r.own && !r.intact || !r.drains() { // input is read at once
 		r.noteStop(ctx, natslog.Stop{})
 	}
@@ -91,6 +95,17 @@ func (r *run) follow(ctx context.Context) error {
 	err := r.relabel(ctx, r.own) // this strategy repeats nothing from its log
 	r.found = r.own
 	return err
+}
+
+// stamp raises the stamps of the directory and the log to the newest format. It comes just before the tasks start,
+// so that a start which is rejected, or which has a kept program drain the log, does not shut out an earlier release.
+func (r *run) stamp(ctx context.Context) error {
+	if r.server != nil && r.opt.Dir != "" {
+		if err := stored.StampDir(r.opt.Dir); err != nil {
+			return err
+		}
+	}
+	return r.insist(ctx, func() error { return r.log.Stamp(ctx) })
 }
 
 // takeOver gives the log this program's label, for Release, PutOff or Upgrade. It is drained, under
@@ -117,7 +132,7 @@ func (r *run) takeOver(ctx context.Context, d lifecycle.Decision) error {
 	if err := r.relabel(ctx, label); err != nil || d.Do != lifecycle.Upgrade {
 		return err
 	}
-	r.opt.Log.Info("the log of an earlier release is drained, and upgraded", "from", r.found.Format, "to", label.Format)
+	r.opt.Log.Info("the log is drained, and upgraded", "from", r.found.Format, "to", label.Format)
 	for _, t := range r.tasks {
 		t.SetRules(rules.Latest)
 	}
@@ -168,7 +183,7 @@ func (r *run) doubt() lifecycle.Doubt {
 		return lifecycle.Doubt{}
 	}
 	earlier := "run the earlier program"
-	if r.found.Format < stored.Shared { // it cannot drain, or refuses the directory by now
+	if r.found.Format < stored.Format { // its release rejects the stamp by now
 		earlier = "build the earlier program with this release of Askback, run it"
 	}
 	return lifecycle.Doubt{

@@ -90,12 +90,9 @@ func (o *original) get() (Ref, error) {
 	return o.value, tuples.Decode(o.encoded, pointer(o.value))
 }
 
-// sumOf returns the reading.Sum of a guard's value; "" under earlier rules. If the step may have changed the value and
-// no encoding was kept, it is that of the source's record.
+// sumOf returns the reading.Sum of a guard's value. If the step may have changed the value and no encoding was kept,
+// it is that of the source's record.
 func (h Host) sumOf(o *original) string {
-	if !h.Rules().SumsGivenUp() {
-		return ""
-	}
 	encoded := o.encoded
 	if encoded == nil && !codec.IsMutable(o.typ.Type) {
 		form, err := codec.Exact(o.typ.Type)

@@ -86,7 +86,7 @@ func (x *Instance) readable(name string) (*step, error) {
 	case i < 0:
 		return nil, fmt.Errorf("operator %q has no step %q", x.steps[0].Name, name)
 	case !x.rules.HasSavepoints():
-		return nil, fmt.Errorf("step %q has the state of an earlier release: drain the topology with this release first", name)
+		return nil, fmt.Errorf("step %q has state in an earlier format: drain the topology first", name)
 	}
 	return x.steps[i], nil
 }

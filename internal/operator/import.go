@@ -19,7 +19,7 @@ import (
 func (x *Instance) Import(ctx context.Context, entries iter.Seq[Entry], choices savepoint.Choices, out tuple.Emitter) error {
 	switch {
 	case !x.rules.HasSavepoints():
-		return fmt.Errorf("operator %q has the log of an earlier release: import into a new one", x.steps[0].Name)
+		return fmt.Errorf("operator %q has a log in an earlier format: import into a new one", x.steps[0].Name)
 	case x.ctx != nil || x.exported || x.hasEntries(): // its indexes would not know the entries
 		return fmt.Errorf("operator %q has begun, or has state: import right after it is prepared", x.steps[0].Name)
 	}

@@ -24,7 +24,7 @@ func (h Host) Few() int {
 
 // prepare opens the state of a step, and its index.
 func (x *Instance) prepare(s *step) error {
-	if err := s.Prepare(stepContext{Context: x.task, step: s}); err != nil || s.index == nil || !x.rules.StoresIndexes() {
+	if err := s.Prepare(stepContext{Context: x.task, step: s}); err != nil || s.index == nil {
 		return err
 	}
 	return s.index.Open(x.task.State(), s.Name, Host{x, s}.Few())

@@ -210,7 +210,7 @@ func (s *step) samples() (all []savepoint.Samples) {
 func (x *Instance) samplersOf(in *Input) (all []*Sampler) {
 	for _, t := range in.Targets {
 		for _, p := range x.steps[t.Step].samplers {
-			if p.Port == t.Port && in.Key != nil && in.Key.compute != nil && x.rules.DescribesState() {
+			if p.Port == t.Port && in.Key != nil && in.Key.compute != nil {
 				all = append(all, p)
 			}
 		}

@@ -174,8 +174,8 @@ func (c *Clock) Set(now int64) {
 
 // Ending is called before event time ends. The step is about to emit all that waits for a time, so
 // values of a later plan are late up to then.
-func (c *Clock) Ending(h Host, until int64) {
-	if last := max(c.Now, until); c.Now != timeline.End && last > timeline.Min && h.Rules().DescribesState() {
+func (c *Clock) Ending(until int64) {
+	if last := max(c.Now, until); c.Now != timeline.End && last > timeline.Min {
 		c.Kept.Put("last", last)
 	}
 }

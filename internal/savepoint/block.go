@@ -23,14 +23,10 @@ type block struct {
 	task, writer, number uint64
 	step                 string
 	bytes                []byte
-	flights              bool // its task has written tuples in flight
 }
 
 // Version is that of blocks. Later ones keep it in front, and the checksum at the end.
 const Version = stored.Savepoint
-
-// drainedVersion is written unless tuples are in flight, which release 0.2 would pass over.
-const drainedVersion = 1
 
 // The first byte of a record in a step's lane.
 const (
@@ -38,7 +34,7 @@ const (
 	flagHash    = 1 << 2 // it is not that of the key
 	flagRevises = 1 << 3
 	flagGone    = 1 << 4
-	claimShift  = 5 // two bits, which earlier releases pass over
+	claimShift  = 5 // two bits
 	flagTable   = 1 << 7
 )
 
@@ -68,10 +64,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 const blockOverhead = 1 + 3*binary.MaxVarintLen64 + 2 + 128 + crc32.Size
 
 func (b *block) encode() []byte {
-	out := append(make([]byte, 0, len(b.bytes)+blockOverhead), drainedVersion)
-	if b.flights {
-		out[0] = Version
-	}
+	out := append(make([]byte, 0, len(b.bytes)+blockOverhead), Version)
 	out = binary.AppendUvarint(binary.AppendUvarint(out, b.task), b.writer)
 	out = append(binary.AppendUvarint(stored.AppendText(out, b.step), b.number), b.bytes...)
 	return binary.LittleEndian.AppendUint32(out, crc32.Checksum(out, castagnoli))

@@ -120,20 +120,3 @@ func (s *Step) Staleness() string {
 	}
 	return resumes + ", so its results lack the input of that time: to begin empty, give --drop-state " + s.Name
 }
-
-// dormantStuck is stored as Step.Stuck of a dormant step. Releases 0.2 and 0.3 know no dormant state,
-// and would else resume it without a word.
-const dormantStuck = "it is dormant, which needs a later release of Askback"
-
-// guarded returns the manifest as it is stored. Add takes the guard off.
-func (m *Manifest) guarded() Manifest {
-	stored := *m
-	stored.Steps = slices.Clone(m.Steps)
-	for i := range stored.Steps {
-		s := &stored.Steps[i]
-		if s.IsDormant() && s.Stuck == "" {
-			s.Stuck = dormantStuck
-		}
-	}
-	return stored
-}

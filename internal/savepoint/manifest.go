@@ -8,6 +8,7 @@ import (
 
 	"github.com/askback/askback/internal/keyed"
 	"github.com/askback/askback/internal/stored/meaning"
+	"github.com/askback/askback/internal/stored/upgrade"
 	"github.com/askback/askback/msgid"
 )
 
@@ -143,9 +144,7 @@ func (m *Manifest) Add(other *Manifest) {
 	for _, s := range other.Steps {
 		i, known := m.find(s.Name)
 		if !known {
-			if s.Stuck == dormantStuck {
-				s.Stuck = ""
-			}
+			s.Stuck = upgrade.Stuck(s.Stuck)
 			s.Tables = slices.Clone(s.Tables)
 			m.Steps = slices.Insert(m.Steps, i, s)
 			continue

@@ -43,7 +43,7 @@ func NewWriter(m *Manifest, o Options) *Writer {
 	}
 	o.MaxBlock = max(1, o.MaxBlock-blockOverhead)
 	w := &Writer{Options: o, lanes: map[string]*laneOut{}}
-	w.note(head{m.guarded(), o.Task, o.Tasks})
+	w.note(head{*m, o.Task, o.Tasks})
 	return w
 }
 
@@ -102,7 +102,7 @@ func (w *Writer) flush(l *laneOut, least int) {
 	rest := l.pending
 	for len(rest) >= least {
 		n := min(len(rest), w.MaxBlock)
-		b := block{task: uint64(w.Number), writer: w.Writer, number: l.blocks, step: l.step, bytes: rest[:n], flights: w.lanes[FlightLane] != nil}
+		b := block{task: uint64(w.Number), writer: w.Writer, number: l.blocks, step: l.step, bytes: rest[:n]}
 		l.blocks, rest = l.blocks+1, rest[n:]
 		w.Put(b.encode())
 	}
@@ -119,7 +119,7 @@ func (w *Writer) Flush() {
 // End ends what the task writes. M lists its steps as they are now.
 func (w *Writer) End(m *Manifest) {
 	w.Flush()
-	e := end{m.guarded(), map[string]uint64{}}
+	e := end{*m, map[string]uint64{}}
 	for i := range e.Steps {
 		if s, l := &e.Steps[i], w.lanes[e.Steps[i].Name]; l != nil {
 			e.Blocks[s.Name], s.Entries, s.Bytes = l.blocks, l.entries, l.bytes

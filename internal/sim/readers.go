@@ -6,8 +6,6 @@ import (
 	"slices"
 
 	"github.com/askback/askback/internal/recovery"
-	"github.com/askback/askback/internal/stored/rules"
-	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/strategy"
 )
 
@@ -69,13 +67,6 @@ func (w *World) readable(in *instance) recovery.Factory {
 			m = showing{m, shower, w.scenario.Bug == NeverShown}
 		}
 		return m, err
-	}
-}
-
-// rulesOfReaders lets some worlds have a log of format 7, where each reader waits for a snapshot.
-func (w *World) rulesOfReaders(cfg *task.Config) {
-	if w.scenario.Settings.ReadEvery > 0 && w.scenario.Seed%7 == 3 && w.parts == nil {
-		cfg.Rules = rules.Seventh
 	}
 }
 

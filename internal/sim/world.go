@@ -241,7 +241,7 @@ func (w *World) incarnate(s *slot) (*instance, error) {
 		w.writer++
 		power := w.power
 		writer, h, err := w.begin(s, in, checkpoint.Options{
-			AtLeast: max(s.last, w.above) + 1, MaxRecord: w.scenario.Settings.MaxRecord, ID: w.writer, Inline: true,
+			AtLeast: max(s.last, w.above) + 1, MaxRecord: w.scenario.Settings.MaxRecord, ID: w.writer,
 			Pause: func(context.Context, int) error {
 				if w.power != power || in.dead || w.result.over() {
 					return errGone
@@ -305,7 +305,6 @@ func (w *World) restore(s *slot, in *instance, history *checkpoint.History) erro
 	w.move(in, &cfg)
 	w.declareAhead(&cfg)
 	w.readPrinted(&cfg)
-	w.rulesOfReaders(&cfg)
 	cfg.Orders = func() *lifecycle.Orders { return in.host.orders }
 	if w.scenario.Bug == LostForgotten {
 		forgetLost(history)

@@ -30,7 +30,7 @@ func CheckStamp(what, stamp string) error {
 	format, err := strconv.Atoi(number)
 	if err != nil || format < 0 {
 		return fmt.Errorf("%s: its stamp %s is %.40q, want one number: the format that \"askback version\" "+
-			"shows for the release that wrote the data, or 1 for release 0.1", what, Key, stamp)
+			"shows for the release that wrote the data, or 1 if it shows none", what, Key, stamp)
 	}
 	return Check(what, format)
 }
@@ -64,15 +64,21 @@ func readDir(dir string) (stamp string, err error) {
 	return strings.TrimSpace(string(text)), CheckStamp("directory "+dir, string(text))
 }
 
+// HasStamp reports whether a directory has a stamp that this program accepts.
+func HasStamp(dir string) bool {
+	stamp, err := readDir(dir)
+	return err == nil && stamp != ""
+}
+
 // StampDir checks a directory as CheckDir does, and stamps it. The caller holds the directory's
 // lock, and calls CheckDir before it makes the lock's file.
 func StampDir(dir string) error {
 	stamp, err := readDir(dir)
-	if err != nil || FormatOf(stamp) >= Shared {
+	if err != nil || FormatOf(stamp) == Format {
 		return err
 	}
 	path := filepath.Join(dir, Key)
-	err = write(path+".new", fmt.Appendln(nil, Shared))
+	err = write(path+".new", fmt.Appendln(nil, Format))
 	if err == nil {
 		err = os.Rename(path+".new", path)
 	}

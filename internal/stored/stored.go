@@ -1,9 +1,12 @@
 // Package stored numbers the formats of all that Askback stores, and refuses data of a newer one.
 //
 // Users see one number, Format. Each store (a directory, a stream, a bucket) has a stamp with the
-// format that it needs, which is checked before anything else is read or written. A store without
-// a stamp has format 1 or 0. The encodings within a store have versions of their own, listed in
-// parts.go. docs/compatibility.md has the promise.
+// newest format that was written to it. A program checks the stamp before it reads, and raises it
+// before it writes. A store without a stamp has format 1 or 0.
+//
+// The encodings within a store have versions of their own, listed in parts.go. Package upgrade converts
+// earlier encodings, and package rules has the behaviour that an earlier log needs for its replay.
+// docs/compatibility.md has the promise.
 //
 // Most encodings are varints, and texts after their length. A Reader reads these (fields.go).
 package stored
@@ -14,12 +17,7 @@ import (
 )
 
 // Format is the format that this program writes. It reads all formats up to this one.
-const Format = 8
-
-// Shared is the stamp of what processes of several releases use together: directories, the records and task logs
-// of a cluster, and stores of savepoints. It is the last format that changed one of these; what a program keeps in
-// them has versions of its own. Raising it shuts out every running supervisor and program of an earlier format.
-const Shared = 6
+const Format = 9
 
 // ErrNewer occurs when data has a format above Format. See NewerError.
 var ErrNewer = errors.New("stored in a newer format")

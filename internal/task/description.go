@@ -19,9 +19,6 @@ const coreDescribed = 8
 
 // appendDescription appends that to the front of a snapshot.
 func (d *snapshots) appendDescription(b []byte) (_ []byte, err error) {
-	if b[0] < coreDescribed {
-		return b, nil
-	}
 	var text []byte
 	if d.op.typed != nil {
 		text, err = d.op.typed.Description()

@@ -39,7 +39,7 @@ func (d *savepoints) importRemains(was *savepoint.Manifest, now []savepoint.Decl
 		return nil
 	}
 	left := savepoint.RemainsOf(was, now, choices, d.cfg.Task == keeperOf(d.cfg.Plan))
-	if len(left.Names) == 0 && (!left.HasHistory() || !d.cfg.Rules.RemembersUpgrades()) {
+	if len(left.Names) == 0 && !left.HasHistory() {
 		return nil
 	}
 	blocks, err := d.openRemains()

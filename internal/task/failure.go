@@ -148,7 +148,7 @@ func (c *consumer) giveUp(t tuple.Tuple, reason string, err error) {
 	id, policy := t.ID(), topology.Drop
 	c.request(recovery.Event{
 		Determinant: recovery.DeterminantGivenUp, Input: c.work.Input, Value: uint64(id.Seq),
-		Reason: c.toRecord(t, reason),
+		Reason: reading.Sum(t.Encoded()) + reason,
 	})
 	if c.cfg.Task.Operator.OnError == topology.DeadLetter {
 		out := c.outputs.on(topology.DeadStream)

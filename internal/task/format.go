@@ -8,8 +8,7 @@ import (
 	"github.com/askback/askback/internal/stored"
 )
 
-// The stamp of a log refuses a newer format first. These checks are for a log without one, and for
-// the log of a cluster, whose workers may be newer than the nimbus that stamped it.
+// The stamp of a log refuses a newer format first. These checks are for a log that has lost its stamp.
 
 // checkSnapshot refuses a snapshot with a part of a version that this program cannot read.
 func checkSnapshot(snapshot []byte) error {
@@ -22,7 +21,7 @@ func checkSnapshot(snapshot []byte) error {
 		versionAt(keyed, len("AS")) > max(stored.State, stored.Manifest):
 		return &stored.NewerError{What: "a snapshot"}
 	case versionAt(own, 0) == coreUnreleased:
-		return fmt.Errorf("%w: a development version between commit 3665355 and release 0.1 wrote it, "+
+		return fmt.Errorf("%w: a development version wrote it, "+
 			"and no release reads its format: finish the run with that version, or begin with another log", ErrSnapshot)
 	}
 	return nil

@@ -8,7 +8,6 @@ import (
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/memlog"
 	"github.com/askback/askback/internal/stored"
-	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/msgid"
 )
@@ -22,7 +21,7 @@ func TestVersionsOfParts(t *testing.T) {
 		says                               string
 	}{
 		"present":            {core, machine, state, determinants, nil, ""},
-		"format 0":           {core0, machine, state, 1, nil, ""},
+		"format 0":           {1, machine, state, 1, nil, ""},
 		"newer core":         {core + 1, machine, state, determinants, stored.ErrNewer, "a snapshot"},
 		"newer machine":      {core, max(machine, stored.Ack, stored.Barrier) + 1, state, determinants, stored.ErrNewer, "a snapshot"},
 		"newer state":        {core, machine, stored.Manifest + 1, determinants, stored.ErrNewer, "a snapshot"},
@@ -51,13 +50,5 @@ func TestVersionsOfParts(t *testing.T) {
 				}
 			}
 		})
-	}
-}
-
-// A supervisor of release 0.1 does not pass on that a log is upgraded. Its worker must not go on under the earlier rules.
-func TestEarlierRulesRefuseAnUpgradedSnapshot(t *testing.T) {
-	c := assemble(Config{Rules: rules.First})
-	if err := c.snapshots.decode([]byte{stored.Core}); !errors.Is(err, ErrSnapshot) || !strings.Contains(err.Error(), "supervisor") {
-		t.Error(err)
 	}
 }

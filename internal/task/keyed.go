@@ -85,21 +85,15 @@ func needsOf(snapshot []byte) (changelog.Needs, bool) {
 }
 
 // beginKeyed puts the state on disk, if the operator has declared that.
-func (d *snapshots) beginKeyed(h *checkpoint.History) error {
+func (d *snapshots) beginKeyed(h *checkpoint.History) {
 	d.writer, d.chain = h.Writer, len(h.Chain)
 	for i := 1; i < len(h.Chain); i++ {
 		d.added += len(h.Chain[i])
 	}
 	d.fileEnv, _ = d.env.(FileEnv)
-	switch op := d.cfg.Task.Operator; {
-	case op.Disk == nil || d.fileEnv == nil:
-	case d.cfg.Rules.StateInSnapshots():
-		return bolt.Permanent(fmt.Errorf("operator %q keeps its state on disk, and its log has the format of an earlier release: "+
-			"upgrade each nimbus and supervisor first, or leave OnDisk out", op.Name))
-	default:
+	if d.cfg.Task.Operator.Disk != nil && d.fileEnv != nil {
 		d.toFiles()
 	}
-	return nil
 }
 
 func (d *snapshots) toFiles() {
@@ -142,7 +136,7 @@ func (d *snapshots) restoreKeyed(h *checkpoint.History, keyed [][]byte) error {
 
 // freezeKeyed begins the keyed part of a snapshot, and reports whether the snapshot is full.
 func (d *snapshots) freezeKeyed(full bool, own []byte) bool {
-	if d.files == nil && d.fileEnv != nil && !d.cfg.Rules.StateInSnapshots() && (*keyed.Store)(d.store).Weigh() >= d.cfg.LargeState {
+	if d.files == nil && d.fileEnv != nil && (*keyed.Store)(d.store).Weigh() >= d.cfg.LargeState {
 		d.toFiles()
 	}
 	ahead := d.source.logsAhead()

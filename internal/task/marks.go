@@ -20,9 +20,6 @@ const coreWithMarks = 7
 
 // appendMarks appends the counts of marks to the version of a snapshot. All frames are sealed.
 func (l *loop) appendMarks(version []byte) []byte {
-	if version[0] < coreWithMarks {
-		return version
-	}
 	m, all := l.measureMarks(), byte(0)
 	if m.AllMarks {
 		all = 1

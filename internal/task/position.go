@@ -35,12 +35,12 @@ func (l *lastOwn) buffer() []byte {
 // inDeltas reports whether increments hold deltas of own. A spout that logs ahead has an increment for every few
 // records, so even a small own would be most of it.
 func (d *snapshots) inDeltas(own []byte) bool {
-	return d.large(own) || d.source.logsAhead() && !d.cfg.Rules.WholePositions()
+	return d.large(own) || d.source.logsAhead()
 }
 
 // large reports whether own is so large that its changes decide when a snapshot is full.
 func (d *snapshots) large(own []byte) bool {
-	return d.op.spout != nil && len(own) > recovery.LargePosition && !d.cfg.Rules.WholePositions()
+	return d.op.spout != nil && len(own) > recovery.LargePosition
 }
 
 // next returns what a snapshot stores of own, which it keeps.

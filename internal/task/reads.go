@@ -104,7 +104,7 @@ func (c *Core) Show(done func()) (safe bool) {
 func (c *Core) logsReads() bool {
 	_, logs := c.machine.(recovery.Shower)
 	repeats := len(c.cfg.Task.In) > 0 && c.cfg.Task.Operator.Pessimism == topology.Optimistic
-	return logs && repeats && c.cfg.Rules.LogsReads() && !c.phase.parked && !c.reads.finished
+	return logs && repeats && !c.phase.parked && !c.reads.finished
 }
 
 // releaseReads ends the waits that the log's last answer has settled.

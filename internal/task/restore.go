@@ -74,9 +74,7 @@ func (c *Core) restore(h *checkpoint.History) error {
 	c.machine = m
 	c.outputs = newOutputs(&c.cfg, h.Incarnation, m.Status().Outputs)
 	c.outputs.settle = c.settle
-	if err := c.snapshots.beginKeyed(h); err != nil {
-		return err
-	}
+	c.snapshots.beginKeyed(h)
 	ctx := &taskContext{loop: &c.loop, run: h.Run, snapshots: &c.snapshots, sink: &c.sink, clock: &c.clock, here: c.consumer.checkHere, remote: remote{&c.consumer}}
 	if err := c.makeOperator(ctx); err != nil {
 		return err

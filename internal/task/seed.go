@@ -6,6 +6,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/stored/upgrade"
 )
 
 // A Seed is the state of an operator, taken out of the log of another plan, that a task begins with: the operator's own
@@ -29,7 +30,7 @@ func ReadSeed(cfg Config, h *checkpoint.History) (*Seed, *recovery.Status, error
 		return nil, nil, err
 	}
 	seed := &Seed{keyed: keyed, history: h}
-	if own, err = seed.lost.decode(fromFormat0(own)); err == nil {
+	if own, err = seed.lost.decode(upgrade.Core(own)); err == nil {
 		own, err = seed.eventTime.decode(own)
 	}
 	if err != nil {

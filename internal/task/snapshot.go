@@ -11,7 +11,7 @@ import (
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/stored"
-	"github.com/askback/askback/internal/stored/rules"
+	"github.com/askback/askback/internal/stored/upgrade"
 	"github.com/askback/askback/internal/task/unsaved"
 	"github.com/askback/askback/topology"
 )
@@ -279,7 +279,7 @@ func (d *snapshots) findUnsaved() {
 
 // encode returns the core's own part of a snapshot: counts, routing cursors, and from at on the operator's position or state.
 func (d *snapshots) encode() (b []byte, at int, err error) {
-	if b, err = d.appendDescription(d.appendMarks(append(d.last.buffer(), d.cfg.Rules.Core()))); err != nil {
+	if b, err = d.appendDescription(d.appendMarks(append(d.last.buffer(), stored.Core))); err != nil {
 		return nil, 0, err
 	}
 	b = binary.AppendUvarint(b, d.lost.Dead)
@@ -323,10 +323,7 @@ var ErrSnapshot = failure.New(failure.Damaged, "unreadable snapshot")
 
 // decode reads the result of encode.
 func (d *snapshots) decode(b []byte) error {
-	if versionAt(b, 0) > d.cfg.Rules.Core() && versionAt(b, 0) <= stored.Core {
-		return fmt.Errorf("%w: the log is upgraded, and this worker was not told so: upgrade each nimbus and supervisor, then activate the topology", ErrSnapshot)
-	}
-	b, err := d.lost.decode(fromFormat0(b))
+	b, err := d.lost.decode(upgrade.Core(b))
 	if err == nil {
 		b, err = d.clock.eventTime.decode(b)
 	}
@@ -350,7 +347,7 @@ func (d *snapshots) decode(b []byte) error {
 
 // decode reads the version and the counts from the front of the core's part of a snapshot, and returns the rest.
 func (l *Lost) decode(b []byte) (rest []byte, err error) {
-	if len(b) == 0 || b[0] < rules.First.Core() || b[0] > stored.Core {
+	if len(b) == 0 || b[0] < upgrade.FirstCore || b[0] > stored.Core {
 		return nil, fmt.Errorf("%w: unknown version", ErrSnapshot)
 	}
 	if _, b, err = cutDescription(b); err != nil {

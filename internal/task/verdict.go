@@ -8,14 +8,6 @@ import (
 	"github.com/askback/askback/tuple"
 )
 
-// toRecord returns the reason of a tuple as the log gets it.
-func (c *consumer) toRecord(t tuple.Tuple, reason string) string {
-	if !c.cfg.Rules.SumsGivenUp() {
-		return reason
-	}
-	return reading.Sum(t.Encoded()) + reason
-}
-
 // misjudged handles a tuple that has the message id of another one, which was given up. A changed program fails its
 // trial, since the earlier one can still go on. In any other case a failure would leave no way on, so the task warns.
 func (c *consumer) misjudged(t tuple.Tuple) {

@@ -9,7 +9,6 @@ import (
 func inlineIncrements(t *testing.T, s Subject) {
 	const room = 81 // of a commit record under the options small
 	opt := small
-	opt.Inline = true
 	w, _ := mustOpenAs(t, s.Log, count3, opt)
 	chain := []string{"full", "a", strings.Repeat("b", room), strings.Repeat("c", room+1), "d"}
 	for i, wantSteps := range []int{2, 1, 1, 2, 1} {

@@ -27,7 +27,7 @@ var ErrFile = errors.New("not a copy of a task log, or cut short")
 
 // A Header describes the topology of a log.
 type Header struct {
-	Format    int // the stored format that a reader needs: the topology's program may be older than the writer
+	Format    int // the stored format that a reader needs
 	Topology  string
 	Plan      uint64         // version of the plan that its frames carry
 	Rules     int            // the stored format whose rules hold for the log; 0: unknown
@@ -61,7 +61,7 @@ type Writer struct{ out *gob.Encoder }
 // NewWriter begins a file.
 func NewWriter(out io.Writer, h Header) (*Writer, error) {
 	w := &Writer{gob.NewEncoder(out)}
-	h.Format = max(stored.Shared, h.Rules)
+	h.Format = stored.Format
 	return w, w.out.Encode(h)
 }
 

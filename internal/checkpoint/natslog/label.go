@@ -31,6 +31,8 @@ type Label struct {
 
 // Keys of a stream's metadata, besides the stamp.
 const (
+	// rulesKey has Label.Format. Up to format 8 the stamp had it.
+	rulesKey    = "askback.rules"
 	planKey     = "askback.plan"
 	messagesKey = "askback.messages" // left out if it is the plan
 	layoutKey   = "askback.layout"
@@ -62,6 +64,26 @@ func (l *Log) Label() Label {
 	l.stream.Lock()
 	defer l.stream.Unlock()
 	return l.stream.label
+}
+
+// Stamp raises the stream's stamp to the newest format, and so keeps earlier releases from opening the log. It must
+// precede the first write of a task. The label stays as it is.
+func (l *Log) Stamp(ctx context.Context) error {
+	l.stream.Lock()
+	current := l.stream.stamp == stored.Format
+	l.stream.Unlock()
+	if current {
+		return nil
+	}
+	return l.updateMetadata(ctx, func(m map[string]string, _ uint64) {
+		m[rulesKey] = strconv.Itoa(rulesOf(m))
+		m[stored.Key] = strconv.Itoa(stored.Format)
+	})
+}
+
+// rulesOf returns the format whose rules a stream's metadata name.
+func rulesOf(metadata map[string]string) int {
+	return stored.FormatOf(cmp.Or(metadata[rulesKey], metadata[stored.Key]))
 }
 
 // Relabel stores another label. Its format may rise, and its layout change, only while the topology is drained.
@@ -138,7 +160,7 @@ func labelOf(info *jetstream.StreamInfo) (label Label, wentBack bool) {
 		}
 		return n
 	}
-	label = Label{Format: stored.FormatOf(m[stored.Key]), Plan: number(planKey), Messages: number(messagesKey), Layout: number(layoutKey), Program: m[programKey]}
+	label = Label{Format: rulesOf(m), Plan: number(planKey), Messages: number(messagesKey), Layout: number(layoutKey), Program: m[programKey]}
 	if before, from := beforeOf(m); info.State.LastSeq < from {
 		before.Messages = label.Messages
 		return before, true
@@ -168,10 +190,11 @@ func (l *Log) Since(ctx context.Context) (checkpoint.Pos, error) {
 
 // into replaces the label in metadata.
 func (label Label) into(m map[string]string) {
-	if stored.FormatOf(m[stored.Key]) != label.Format || m[layoutKey] != hex(label.Layout) {
+	if rulesOf(m) != label.Format || m[layoutKey] != hex(label.Layout) {
 		delete(m, beforeKey)
 	}
-	m[stored.Key], m[planKey], m[messagesKey], m[programKey] = strconv.Itoa(label.Format), hex(label.Plan), "", label.Program
+	m[stored.Key], m[rulesKey] = strconv.Itoa(stored.Format), strconv.Itoa(label.Format)
+	m[planKey], m[messagesKey], m[programKey] = hex(label.Plan), "", label.Program
 	m[layoutKey] = hex(label.Layout)
 	if label.Messages != label.Plan {
 		m[messagesKey] = hex(label.Messages)

@@ -22,8 +22,11 @@ func TestLabelGoesBackWithTheLog(t *testing.T) {
 			t.Errorf("with %d entries: %+v, %v", last, got, wentBack)
 		}
 	}
-	if m := old.with(metadata); len(m) != 3 || m["other"] != "kept" || m[planKey] != "000000000000000a" || m[stored.Key] != "1" {
-		t.Errorf("the metadata that release 0.1 reads: %v", m)
+	want := map[string]string{
+		"other": "kept", planKey: "000000000000000a", rulesKey: "1", stored.Key: fmt.Sprint(stored.Format),
+	}
+	if m := old.with(metadata); !maps.Equal(m, want) {
+		t.Errorf("the metadata are %v, want %v", m, want)
 	}
 }
 

@@ -44,13 +44,17 @@ type Log struct {
 var _ checkpoint.Log = (*Log)(nil)
 
 // Open returns the log of a topology. It makes the stream if it does not exist (but see Options.Attach), and otherwise
-// checks that the stream can serve as a log: see ConfigError.
+// checks that the stream can serve as a log: see ConfigError. It calls Stamp, unless the caller may only read the log
+// (Options.Attach) or may yet reject it (Options.AnyPlan).
 func Open(ctx context.Context, nc *nats.Conn, opt Options) (*Log, error) {
 	l, err := attach(nc, opt)
 	if err != nil {
 		return nil, err
 	}
-	return l, l.open(ctx, true)
+	if err := l.open(ctx, true); err != nil || opt.Attach || opt.AnyPlan {
+		return l, err
+	}
+	return l, l.Stamp(ctx)
 }
 
 // attach returns a log whose stream need not exist.
@@ -66,9 +70,6 @@ func newLog(nc *nats.Conn, js jetstream.JetStream, opt Options) *Log {
 	l.sync.init(nc, opt)
 	l.witness = witness{turn: make(chan struct{}, 1), passed: map[msgid.Alias]passed{}}
 	l.stream.label = Label{Format: stored.Format, Plan: opt.Plan, Messages: opt.Plan, Layout: opt.Layout, Program: opt.Program}
-	if opt.Plan == 0 { // nimbus makes it for a program of any release, whose rules the topology's record names
-		l.stream.label.Format = stored.Shared
-	}
 	return l
 }
 

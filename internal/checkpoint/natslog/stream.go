@@ -25,6 +25,7 @@ type streamFacts struct {
 	direct   bool // entries can be read without asking the leader
 	replicas int
 	limit    int64 // of its bytes; 0: none
+	stamp    int   // its format when it was opened
 
 	label Label
 	life  Life
@@ -82,6 +83,7 @@ func (l *Log) open(ctx context.Context, first bool) error {
 	l.stream.Lock()
 	defer l.stream.Unlock()
 	l.stream.direct, l.stream.replicas, l.stream.limit = c.AllowDirect, c.Replicas, max(0, c.MaxBytes)
+	l.stream.stamp = stored.FormatOf(c.Metadata[stored.Key])
 	return nil
 }
 

@@ -143,7 +143,7 @@ func (l *Leadership) PutRecord(ctx context.Context, r *cluster.Record) (uint64, 
 		return 0, err
 	}
 	r.Epoch = l.holder.Epoch
-	format := stored.Shared
+	format := stored.Format
 	if r.UsesParking() {
 		format = max(format, parkingFormat)
 	}

@@ -265,9 +265,6 @@ const keepNames = time.Hour
 // task has no room for a new object; before that, nothing is folded. The caller leaves the folded objects out of this
 // listing, so that a snapshot has either them or the note.
 func (l *Lister) Fold(r Round, full bool, done func(*Object) bool) (folded []*Object) {
-	if r.Notes.Refused {
-		return nil
-	}
 	l.large = l.large || !l.Tidy && (full || l.horizon.isSet())
 	if !l.large {
 		return nil

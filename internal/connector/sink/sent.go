@@ -7,7 +7,6 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/stored"
-	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/msgid"
 )
 
@@ -83,7 +82,7 @@ func (s *Idempotent) LogSent() {
 
 // beginSent reads the notes of earlier incarnations. A wrapper with its own context hides the task, and so the log.
 func (s *Idempotent) beginSent() error {
-	logs := s.move.Here != nil && rules.Rules(s.task.Rules).LogsKeys()
+	logs := s.move.Here != nil
 	s.sent = sent{on: s.keyed && logs && !s.Muted(), channels: map[string]*digests{}}
 	for _, note := range s.TakeNotes() {
 		r := stored.Reader{B: note}

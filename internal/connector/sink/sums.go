@@ -10,7 +10,6 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/connector/gather"
-	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/msgid"
 )
 
@@ -82,20 +81,12 @@ func (r *Runtime) Expect(sums Sums, option string) error {
 // Skipped is called for a tuple that the output has, with the last check that it has of that channel. It warns,
 // once, if the sink keeps no checksums, and so would not notice another tuple in that place.
 func (r *Runtime) Skipped(has gather.Check) {
-	if has.Last.Seq != 0 || r.unproved {
-		return
-	}
-	var why string
-	switch {
-	case r.move.Here == nil:
-		why = "a writer that wraps the sink gives Prepare another context: pass on the task's"
-	case !rules.Rules(r.task.Rules).ProvesOutput():
-		why = "release 0.2 or earlier began the log: drain the job once"
-	default:
+	if has.Last.Seq != 0 || r.unproved || r.move.Here != nil {
 		return
 	}
 	r.unproved = true
-	r.Warn("the sink skips values that it has written, and cannot check that they are the same ones, because "+why,
+	r.Warn("the sink skips values that it has written, and cannot check that they are the same ones, because "+
+		"a writer that wraps the sink gives Prepare another context: pass on the task's",
 		"step", r.task.Alias.Operator)
 }
 

@@ -7,24 +7,16 @@ import (
 
 	"github.com/askback/askback/internal/base/guest"
 	"github.com/askback/askback/internal/connector/gather"
-	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/msgid"
 )
 
 func TestWarnsWhenItSkipsWithoutAChecksum(t *testing.T) {
 	here := func() gather.Check { return gather.Check{} }
-	for want, c := range map[string]struct {
-		here  func() gather.Check
-		rules rules.Rules
-	}{
-		"another context": {nil, rules.Latest},
-		"release 0.2":     {here, rules.Sixth},
-		"":                {here, rules.Latest},
-	} {
+	for want, here := range map[string]func() gather.Check{"another context": nil, "": here} {
 		var log strings.Builder
 		ctx, leave := guest.Enter(t.Context(), slog.New(slog.NewTextHandler(&log, nil)))
 		p := new(Positioned)
-		p.move, p.task.Rules = gather.Move{Here: c.here, Run: guest.Of(ctx)}, int(c.rules)
+		p.move = gather.Move{Here: here, Run: guest.Of(ctx)}
 		var channel msgid.Channel
 		p.At.IDs.Advance(channel, 2)
 		for seq := range msgid.Seq(3) {

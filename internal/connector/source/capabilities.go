@@ -45,9 +45,9 @@ type Capabilities struct {
 	// Resumes reports whether this program reads on in a partition that has ended at a position. It is for an
 	// input that ends the partitions which its program does not read, and still lists them.
 	Resumes func(partition string, at any) bool
-	// Regroup returns the group of a partition that another plan has left, and GroupIn02 the group that release
-	// 0.2 would have given it. An input whose groups depend on where its tasks run sets both.
-	Regroup, GroupIn02 func(at any) string
+	// Regroup returns the group of a partition that another plan has left. It is for an input whose groups depend on
+	// where its tasks run.
+	Regroup func(at any) string
 
 	// Restoring.
 

@@ -1,7 +1,9 @@
 package source
 
 import (
+	"bytes"
 	"cmp"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,15 +16,13 @@ import (
 	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/internal/stored/rules"
+	"github.com/askback/askback/internal/stored/upgrade"
 )
 
 // Leave implements savepoint.Carrier: the kind of the connector, and the task's position. What the lister
 // has found and the task has not taken is found again.
 func (r *reader) Leave() ([]byte, error) {
 	kind := stored.AppendText(nil, r.input.Can.Kind) // JSON would read one connector's positions as another's
-	if r.input.Can.Regroup != nil {
-		return r.appendFor02(kind)
-	}
 	at, err := r.appendPosition(nil, r.self.Parallel)
 	if r.input.Can.Leaving != nil && err == nil {
 		left := table{positions: r.positions}
@@ -121,8 +121,7 @@ func (r *reader) regroups(left [][]byte) (bool, error) {
 func (r *reader) decodeLeft(into *table, left []byte, tasks int) error {
 	d := position.Reader{B: left}
 	kind := string(d.Text())
-	at, _ := cutRefusal(d.B)
-	err := into.decode(at, tasks)
+	err := into.decode(upgrade.Partitions(d.B), tasks)
 	if d.Bad || kind != r.input.Can.Kind || err == errPosition {
 		return reading.ErrOtherSource
 	}
@@ -174,7 +173,9 @@ func (r *reader) ForgetTime() {
 func Inspect(left []byte, yield func(partition string, at json.RawMessage, ended bool)) bool {
 	d, t := position.Reader{B: left}, table{positions: reflect.TypeFor[anyPosition]()}
 	d.Text()
-	if d.Bad || t.decode(cutRefusal(d.B)) != nil {
+	at := upgrade.Partitions(d.B)
+	tasks, _ := binary.Uvarint(bytes.TrimPrefix(at, positionForm))
+	if d.Bad || t.decode(at, int(tasks)) != nil {
 		return false
 	}
 	for _, p := range t.all {

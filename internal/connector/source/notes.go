@@ -7,7 +7,6 @@ import (
 
 	"github.com/askback/askback/internal/connector/source/position"
 	"github.com/askback/askback/internal/stored"
-	"github.com/askback/askback/internal/stored/rules"
 )
 
 // Notes are what an input stores beside its partitions, such as which ones it has forgotten. List finds them in its
@@ -19,8 +18,6 @@ type Notes struct {
 	// Inherited has the notes of all tasks from before their number was changed.
 	Inherited []string
 
-	// Refused says that the task's log is that of an earlier release, which cannot hold notes.
-	Refused bool
 	// Final is that of the last listing, also of one before a restore.
 	Final bool
 	// GivenUp has the partitions that have ended with a dead letter; see Unreadable.
@@ -37,13 +34,12 @@ func NotesOf(ctx context.Context) *Notes {
 	if n, ok := ctx.Value(notesKey{}).(*Notes); ok {
 		return n
 	}
-	return &Notes{Refused: true, untimed: ctx}
+	return &Notes{untimed: ctx}
 }
 
 // notes returns those for the next call of List.
 func (l *lister) notes(ctx context.Context, known Known) *Notes {
 	n := &Notes{Own: l.last.notes.own, Inherited: l.last.notes.inherited, Final: l.last.final, untimed: ctx}
-	n.Refused = rules.Rules(l.of.self.Rules).KnowsFilesByName()
 	if len(known.givenUp) > 0 {
 		n.GivenUp = map[string]bool{}
 	}
@@ -69,7 +65,7 @@ func (k kept) equal(other kept) bool {
 	return k.own == other.own && slices.Equal(k.inherited, other.inherited)
 }
 
-// appendNotes appends nothing if there is no note and no unit, so that earlier releases can read the position.
+// appendNotes appends nothing if there is no note and no unit.
 func (t *table) appendNotes(dst []byte) []byte {
 	var units []byte
 	if t.units != nil {

@@ -13,7 +13,6 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/source/reading"
-	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/task/guard"
 	"github.com/askback/askback/spout"
 )
@@ -159,9 +158,6 @@ func (r *reader) start(ctx context.Context) {
 
 // WithUnits returns the context for the decoders of a task that stores units in its position.
 func WithUnits(ctx context.Context, task bolt.Task, u *reading.Units) context.Context {
-	if !rules.Rules(task.Rules).SourcesStoreUnits() {
-		u = nil
-	}
 	return reading.WithUnits(ctx, task.Topology+" "+task.Alias.Operator, u)
 }
 

@@ -9,7 +9,6 @@ import (
 	"github.com/askback/askback/internal/connector/source/position"
 	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/stored"
-	"github.com/askback/askback/internal/stored/rules"
 )
 
 // An Unreadable is the error of a partition whose rest cannot be read, such as a file that is damaged or gone. If the
@@ -31,7 +30,7 @@ func (d deadEnd) Error() string { return d.of.Error() }
 // applyPolicy returns the error of a Read as the task is to see it.
 func (r *reader) applyPolicy(err error) error {
 	u, is := errors.AsType[*Unreadable](err)
-	if is && r.steps.DeadLetters && !rules.Rules(r.self.Rules).StopsAtBadFiles() {
+	if is && r.steps.DeadLetters {
 		return deadEnd{u}
 	}
 	return err

@@ -48,7 +48,7 @@ const hashBytes = 4
 
 // OpenPeriods returns those of a step that remembers keys for a time; nil unless its state is on disk.
 func OpenPeriods(x operator.Host, ctx state.Opener, after int64) (p *Periods, err error) {
-	if !(*keyed.Store)(ctx.State()).IsOnDisk() || !x.Rules().RemembersByPeriod() {
+	if !(*keyed.Store)(ctx.State()).IsOnDisk() {
 		return nil, nil
 	}
 	p = &Periods{after: after, least: x.Few() / 4, forgotten: math.MinInt64}

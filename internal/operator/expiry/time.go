@@ -58,5 +58,5 @@ const UnknownTimes = "keys live longer than declared, since the times of the val
 	"or a step that changes their type: declare them with TimeBy"
 
 // EstimatedTimes is the warning of a step that has upgraded expiring keys of formats 1 and 2.
-const EstimatedTimes = "the earlier release did not store when its keys had their last values, so these times are " +
+const EstimatedTimes = "the stored state does not say when its keys had their last values, so these times are " +
 	"estimated, and the keys that exist now can expire early or late"

@@ -163,7 +163,7 @@ func (s *side) inIndex(id uint64, h operator.Ref) bool {
 func (j *joining) progress(now int64) {
 	j.begin()
 	if now == timeline.End {
-		j.Ending(j.x, j.x.Newest())
+		j.Ending(j.x.Newest())
 	}
 	j.Clock.Set(max(j.Now, now))
 }

@@ -76,7 +76,7 @@ func (o *Order) TimeOf(v operator.Ref) (at int64, ok bool) {
 // Rise moves the clock, but never back.
 func (o *Order) Rise(now int64) {
 	if now == timeline.End {
-		o.Ending(o.x, o.Held.Last(timeline.Max))
+		o.Ending(o.Held.Last(timeline.Max))
 	}
 	if now > o.Now {
 		o.Set(now)

@@ -174,7 +174,7 @@ func (f *Task) present() int64 {
 func (f *Task) advance(now int64) {
 	if now == timeline.End {
 		f.kind.Find()
-		f.Ending(f.Host, f.kind.End(timeline.Max))
+		f.Ending(f.kind.End(timeline.Max))
 	}
 	if f.Revisions != nil {
 		f.kind.Find()
@@ -199,7 +199,7 @@ var errAllTime = errors.New("its window of AllTime was emitted when its earlier 
 
 // Reject counts a value whose windows are all closed, and emits it as late. It returns no accumulator.
 func (f *Task) Reject(v operator.Ref) operator.Ref {
-	if f.Size == timeline.End && f.Now == timeline.End && f.Host.Rules().DescribesState() { // nobody has declared DropLate
+	if f.Size == timeline.End && f.Now == timeline.End && !f.Host.Rules().AllTimeDropsLate() { // nobody has declared DropLate
 		f.Host.Fail(bolt.Permanent(f.Host.Named(errAllTime)))
 		return nil
 	}

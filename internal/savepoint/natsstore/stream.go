@@ -90,7 +90,7 @@ func Create(ctx context.Context, nc *nats.Conn, name Name, o Options) (*Store, e
 	if err != nil {
 		return nil, err
 	}
-	metadata := map[string]string{stored.Key: strconv.Itoa(stored.Shared)}
+	metadata := stored.Metadata()
 	maps.Copy(metadata, o.Metadata)
 	config := jetstream.StreamConfig{
 		Name:        name.Stream(),

@@ -13,14 +13,6 @@ func (r Rules) FollowsFilesApart() bool { return r.upTo(Sixth) }
 // ContainersAreText reports whether a format of text is given the lines of an Avro or Parquet file, as in release 0.2.
 func (r Rules) ContainersAreText() bool { return r.upTo(Sixth) }
 
-// KnowsFilesByName reports whether a source of files or objects stores each of them in its position, as up to release
-// 0.3. It then has no cursors, and does not mark the objects that it has read to their end.
-func (r Rules) KnowsFilesByName() bool { return r.upTo(Seventh) }
-
-// StopsAtBadFiles reports whether a file or an object that cannot be read fails the job in spite of dead letters, as up
-// to release 0.3.
-func (r Rules) StopsAtBadFiles() bool { return r.upTo(Seventh) }
-
 // IgnoresFolderColumns reports whether a field stays zero whose column is only in the name of a folder, as up to
 // release 0.3.
 func (r Rules) IgnoresFolderColumns() bool { return r.upTo(Seventh) }

@@ -7,7 +7,3 @@ func (r Rules) ParquetTagsGiveUnits() bool { return r.upTo(Seventh) }
 // CSVHintsAtLongRows reports whether the error of a row with too many cells names format.LongRows. Dead letters have
 // that text, and release 0.3 lacked the option.
 func (r Rules) CSVHintsAtLongRows() bool { return !r.upTo(Seventh) }
-
-// SourcesStoreUnits reports whether the position of a source has the units of the fields that get bare values. Release
-// 0.3 would refuse such a position.
-func (r Rules) SourcesStoreUnits() bool { return !r.upTo(Seventh) }

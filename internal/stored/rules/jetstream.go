@@ -9,10 +9,6 @@ func (r Rules) LinesHaveIDs() bool { return r != First }
 // whatever came after it had opened.
 func (r Rules) SinceDropsEarlier() bool { return r != First }
 
-// StreamHasWitness reports whether the position of a JetStream source holds a message by which the
-// stream is recognized, and the number of holes that it had. In release 0.1 it held neither.
-func (r Rules) StreamHasWitness() bool { return r != First }
-
 // HeadersLoseOrders reports whether a message that is passed on from a JetStream source to a sink
 // loses the headers that were meant for the stream from which it comes. Release 0.1 kept them, so
 // the next stream checked Nats-Expected-Last-Sequence, or obeyed Nats-Rollup, once more.

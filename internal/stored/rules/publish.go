@@ -2,8 +2,7 @@ package rules
 
 // MarksMessages reports whether each message of the JetStream sink names its run and its tuple, and
 // its snapshots say from where on the stream is to be read back. Release 0.1 stored nothing, so its
-// messages must be searched for by their Nats-Msg-Id. It ignores what a snapshot of the sink holds,
-// so the new form is written under any rules.
+// messages must be searched for by their Nats-Msg-Id.
 func (r Rules) MarksMessages() bool { return r != First }
 
 // RefusesAlteredMessages reports whether a tuple fails whose message JetStream would not keep as it

@@ -6,8 +6,8 @@
 // drained once. Then nothing is left to replay, and the latest rules hold.
 //
 // Each correction is one method of Rules, in the file of its subject, and its comment says what the
-// earlier rules did. No other package compares rules. Under earlier rules an operator also stores
-// what that release stored, so that the release can still go on from the log.
+// earlier rules did. No other package compares rules. Rules decide only what a replay emits and
+// records: under any of them a task writes the newest format.
 package rules
 
 import "github.com/askback/askback/internal/stored"
@@ -33,6 +33,8 @@ const (
 	Sixth Rules = 6
 	// Seventh are those of release 0.3. Format 8 adds dormant state to savepoints.
 	Seventh Rules = 7
+	// Eighth are those of release 0.4. Format 9 records the reasons of a source's dead letters.
+	Eighth Rules = 8
 )
 
 // upTo reports whether these are the rules last, or earlier ones.
@@ -47,24 +49,4 @@ func OfFormat(format int) Rules {
 }
 
 // Formats lists a stored format for each of the rules, the newest first.
-func Formats() []int { return []int{stored.Format, 7, 6, 5, 4, 3, 2, 1} }
-
-// Core returns the version that a task writes at the front of its snapshots. Version 4 differs from 3
-// only in the positions and states of operators that may follow.
-func (r Rules) Core() byte {
-	switch r {
-	case First:
-		return 3
-	case Second:
-		return 4
-	case Third:
-		return 5
-	case Fourth:
-		return 6
-	case Fifth, Sixth:
-		return 7
-	case Seventh:
-		return 8
-	}
-	return stored.Core
-}
+func Formats() []int { return []int{stored.Format, 8, 7, 6, 5, 4, 3, 2, 1} }

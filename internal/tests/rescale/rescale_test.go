@@ -603,7 +603,7 @@ func TestEntriesThatDoNotFit(t *testing.T) {
 		"extended":      {before: plain, after: sums(func(*extended, event) {})},
 		"twice":         {before: plain, after: plain, want: "has begun", first: func(r *run, _ *job, all []operator.Entry) { must.Do(t, r.load(all)) }},
 		"exported":      {before: tumbling, after: tumbling, want: "has begun", first: func(r *run, j *job, _ []operator.Entry) { must.Get(r.export(j.top)) }},
-		"earlier rules": {before: plain, after: plain, want: "earlier release", first: func(r *run, _ *job, _ []operator.Entry) { r.reopen(2) }},
+		"earlier rules": {before: plain, after: plain, want: "earlier format", first: func(r *run, _ *job, _ []operator.Entry) { r.reopen(2) }},
 	} {
 		j := newJob(1, false)
 		now := j.start(t, 2, c.before)

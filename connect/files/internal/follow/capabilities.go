@@ -5,13 +5,12 @@ import "github.com/askback/askback/internal/connector/source"
 // Capabilities implements source.Capable.
 func (in *Input) Capabilities() source.Capabilities {
 	return source.Capabilities{
-		Kind:      "files.Follow",
-		Learn:     in.Learn,
-		Rests:     in.Rests,
-		WakeBy:    func(reader any, wake func()) { reader.(*follower).g.reader.Store(&wake) },
-		Regroup:   in.Regroup,
-		GroupIn02: in.GroupIn02,
-		Gone:      in.Gone,
-		Untraced:  in.Untraced,
+		Kind:     "files.Follow",
+		Learn:    in.Learn,
+		Rests:    in.Rests,
+		WakeBy:   func(reader any, wake func()) { reader.(*follower).g.reader.Store(&wake) },
+		Regroup:  in.Regroup,
+		Gone:     in.Gone,
+		Untraced: in.Untraced,
 	}
 }

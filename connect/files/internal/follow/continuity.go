@@ -46,8 +46,9 @@ const (
 	sayCut      = "the file that was %s ends within a line, which counts as it is: its rest may begin the next file"
 	sayHeld     = "%s is held back from line %d on, where a record or the header has no end: a line feed, a closing quote or the expected columns are missing. If the file is complete, read it with files.Watch"
 	SaySole     = "on a cluster only one of its %d tasks reads, so that each log keeps its order: give the source one task, and spread the steps behind it with KeyBy or Rebalance"
-	SayApart    = "its tasks have their files from release 0.2, and each lists them by itself, so a rotated file and its successor may be read in any order, and only the usual names of rotated files are found, in gzip, zstd or bzip2: " +
-		"to keep the order, give the source one task with askback rebalance"
+	SayApart    = "its tasks have divided the files, and each lists them by itself, so a rotated file and its " +
+		"successor may be read in any order, and only the usual names of rotated files are found, " +
+		"in gzip, zstd or bzip2: to keep the order, give the source one task with askback rebalance"
 )
 
 // report warns, once for each kind of warning and key.

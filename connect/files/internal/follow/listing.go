@@ -76,9 +76,6 @@ func (in *Input) group(file *Evidence) string {
 // Regroup is that of source.Capabilities.
 func (in *Input) Regroup(at any) string { return in.group(at.(*End).File) }
 
-// GroupIn02 is that of source.Capabilities.
-func (*Input) GroupIn02(at any) string { return at.(*End).File.Group }
-
 // join returns the tracker. The first call puts the input in the place of the task's last incarnation.
 func (in *Input) join(ctx context.Context) *tracker {
 	in.joined.Do(func() {

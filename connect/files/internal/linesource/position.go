@@ -9,6 +9,7 @@ import (
 	"github.com/askback/askback/connect/files/internal/fsys"
 	"github.com/askback/askback/internal/connector/source/position"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/stored/upgrade"
 	"github.com/askback/askback/spout"
 )
 
@@ -91,9 +92,6 @@ func (r *Reader) spot() spot {
 
 // Position appends: version, parallelism, whether the task has settled on its list, the spot, and the list's manifest.
 func (r *Reader) Position(dst []byte) []byte {
-	if r.byName {
-		return r.position1(dst)
-	}
 	dst = binary.AppendUvarint(append(dst, stored.FilesPosition), uint64(r.Parallel))
 	r.earlier = r.earlier.From(uint64(r.number))
 	how := byte(listUnsettled)
@@ -125,12 +123,12 @@ func (r *Reader) seek(data []byte) error {
 	p := &position.Reader{B: data}
 	version, parallel := p.Byte(), p.Uvarint()
 	switch {
-	case p.Bad || version != position1 && version != stored.FilesPosition:
+	case p.Bad || version != upgrade.FirstPosition && version != stored.FilesPosition:
 		return fmt.Errorf("%w: %.40x", spout.ErrPosition, data)
 	case parallel != uint64(r.Parallel):
 		return fmt.Errorf("%w: it was made by one of %d tasks, and there are %d now", spout.ErrPosition, parallel, r.Parallel)
-	case version == position1:
-		return r.seek1(p)
+	case version == upgrade.FirstPosition:
+		return r.seek1(p.B)
 	}
 	pl := readPlace(p)
 	settled, at := pl.settled, pl.at
@@ -138,7 +136,6 @@ func (r *Reader) seek(data []byte) error {
 		return fmt.Errorf("%w: %.40x", spout.ErrPosition, data)
 	}
 	r.earlier = pl.earlier
-	r.byName = false // the task has been under later rules
 	if r.settled && !settled {
 		return r.goTo(at) // it reads its files once more, as for spout.Repeat: those that it has settled on since
 	}

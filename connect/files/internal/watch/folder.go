@@ -131,7 +131,7 @@ func (f *Folder) List(ctx context.Context, known connect.Known[End]) (connect.Li
 	}
 	f.missing = missing
 	l.Partitions = f.fold(round, l.Partitions, finished)
-	makesRoom := unread > 0 && !f.lister.Tidy && !round.Notes.Refused
+	makesRoom := unread > 0 && !f.lister.Tidy
 	more, err := f.admit(ctx, v, known, &l, f.Waiting-unread, makesRoom)
 	f.defers = f.defers || !f.lister.Complete()
 	stepped := reading.TaskOf(ctx).Waker() == nil // as by streamtest, whose clock is not the machine's

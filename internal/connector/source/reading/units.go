@@ -45,9 +45,7 @@ type (
 // WithUnits returns the context for the decoders of a task. The name is the same for all tasks of a source.
 // It states the units of the task's position, for another task may be the only one to read the next unit.
 func WithUnits(ctx context.Context, source string, u *Units) context.Context {
-	if u != nil {
-		u.stateEarlier(ctx)
-	}
+	u.stateEarlier(ctx)
 	return context.WithValue(ctx, unitsKey{}, taskUnits{source, u})
 }
 

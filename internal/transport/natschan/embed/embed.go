@@ -52,6 +52,9 @@ type Options struct {
 	OnStore func(error)
 	// Inventory guards the store in Dir against damage. Default: the server alone decides what it can read.
 	Inventory Inventory
+	// KeepStamp leaves the stamp of Dir as it is, if there is one. It is for a caller that only reads, or that calls
+	// stored.StampDir before it writes.
+	KeepStamp bool
 }
 
 // startTimeout is how long a server may take to be ready. Opening a large store takes a while.

@@ -27,6 +27,9 @@ func (s *Server) prepareDir() error {
 			return err
 		}
 	}
+	if s.opts.KeepStamp && stored.HasStamp(s.dir) {
+		return nil
+	}
 	return stored.StampDir(s.dir)
 }
 

@@ -5,20 +5,7 @@ import (
 	"errors"
 
 	"github.com/askback/askback/internal/checkpoint"
-	"github.com/askback/askback/internal/stored/rules"
 )
-
-// core0 is the version of the core's part of a snapshot in format 0.
-const core0 = 1
-
-// fromFormat0 returns the core's part of a snapshot in the present form. Format 0 had no counts of
-// lost tuples and no event time: each becomes a zero.
-func fromFormat0(own []byte) []byte {
-	if versionAt(own, 0) != core0 {
-		return own
-	}
-	return append([]byte{rules.First.Core(), 0, 0, 0}, own[1:]...)
-}
 
 // Fits reports whether a task's newest snapshot can be one of its plan and strategy. It is for a
 // log of an earlier format, which does not name these, and writes nothing. A snapshot holds the numbers
