@@ -20,7 +20,8 @@ import (
 // Invariant: durable <= last. Entries above durable are in flight or pending.
 type determinantLog struct {
 	turns   bool   // turns of inputs are recorded: several inputs, or timers
-	reads   bool   // the operator is a spout that records its reads
+	reads   bool   // the operator is a spout that records a read for all of its output
+	asked   bool   // it is a spout, and has asked for its recorded reads
 	polled  bool   // it is a spout, and has been polled
 	last    uint64 // the number of the newest entry
 	durable uint64

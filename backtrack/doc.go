@@ -127,7 +127,8 @@
 //   - D5: a snapshot holds the determinants that it covers and that were not appended. No restore needs them; but the log then has all, and a
 //     task can be executed again for a debugger exactly as it was. (replay.go)
 //   - D6: a spout with partitions records which it has found, which had its turn up to where, and which went idle or
-//     ended. Restored, it repeats these reads before it makes a new one, and waits for the partition that each names. (reads.go)
+//     ended. Restored, it repeats these reads before it makes a new one, and waits for the partition that each names.
+//     A spout whose output follows from its position records reads only for its dead letters. (reads.go)
 //   - D7: where appends are costly a task makes one between two moments of its pace, unless the frames that wait fill a quarter
 //     of a window. The tasks of an operator have the same moments. (pace.go)
 //   - D8: a spout that logs ahead releases a frame when a durable snapshot holds it, and appends no

@@ -85,7 +85,7 @@ func (m *machine) Step(ev recovery.Event, do *recovery.Actions) {
 			m.checkCaughtUp()
 		}
 	case recovery.ReadAsked:
-		m.onReadAsked()
+		m.onReadAsked(ev.Value != recovery.SomeReads)
 	case recovery.ReadRepeated:
 		m.onReadRepeated()
 	case recovery.ReadMade:

@@ -23,10 +23,11 @@ func (l *determinantLog) nextRead() int {
 	return slices.IndexFunc(l.replay, func(e entry) bool { return e.kind == readKind })
 }
 
-// onReadAsked answers with the next recorded read. A task on trial may make no new one (P3).
-func (m *machine) onReadAsked() {
+// onReadAsked answers with the next recorded read. A task on trial may make no new one (P3). Always reports
+// whether the spout records a read for all of its output.
+func (m *machine) onReadAsked(always bool) {
 	l := &m.determinants
-	l.reads = true
+	l.asked, l.reads = true, always
 	if k := l.nextRead(); k >= 0 {
 		m.Do.Add(recovery.Action{Kind: recovery.ReturnRead, Read: l.replay[k].reason})
 	} else if m.trial.on() {
@@ -51,7 +52,7 @@ func (m *machine) onReadMade(read string) {
 // checkReads fails a spout that emits without asking for the reads of its predecessor. It would
 // repeat its record for ever, and never take a snapshot. What it emits before its first poll is of an import.
 func (m *machine) checkReads() {
-	if l := &m.determinants; l.polled && !l.reads && l.nextRead() >= 0 {
+	if l := &m.determinants; l.polled && !l.asked && l.nextRead() >= 0 {
 		m.failReplay("its source has no partitions, and the recorded one had")
 	}
 }

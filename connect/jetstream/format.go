@@ -63,9 +63,10 @@ func (s *formattedSource[T]) New() stream.Reader[T] {
 // valueReader is a task's reader of decoded values, and typedReader its loop over them.
 type valueReader struct {
 	task
-	source  *formatted
-	decoder source.Decoder
-	running func() (where string, raw []byte) // record; see reading.Blame
+	source   *formatted
+	decoder  source.Decoder
+	running  func() (where string, raw []byte) // record; see reading.Blame
+	verdicts *verdictLog                       // nil without a policy
 
 	self            bolt.Task
 	given, decoding context.Context // see forDecoder
@@ -108,11 +109,17 @@ func (r *valueReader) forDecoder(ctx context.Context) context.Context {
 // Next emits what has come and belongs to this task.
 func (t *typedReader[T]) Next(ctx context.Context, out func(T)) error {
 	r, decoder := t.core, t.core.decoder.Of.(format.Decoder[T])
-	r.begin(ctx)
 	blame := reading.StepsOf(ctx).Blame
+	if r.host == nil {
+		r.verdicts = openVerdicts(reading.TaskOf(ctx), blame)
+	}
+	r.begin(ctx)
 	limit := sizes.GivenLimitOf(ctx)
 	decoding := r.forDecoder(ctx)
 	for r.scan() {
+		if r.verdicts != nil {
+			r.verdicts.begin(r.place())
+		}
 		t.value = *new(T)
 		err := limit.Check(len(r.text))
 		if err == nil {
@@ -121,21 +128,29 @@ func (t *typedReader[T]) Next(ctx context.Context, out func(T)) error {
 		if err == nil {
 			blame.Record = r.running
 			out(t.value)
-			if blame.Record = nil; blame.Fault == nil {
-				continue
-			}
 			// Other steps may have taken the value, so the message is passed even if the task is being stopped.
-			err, blame.Fault = blame.Fault, nil
+			err, blame.Record, blame.Fault = blame.Fault, nil, nil
 		} else if ctx.Err() != nil {
 			err = bolt.Outage(err)
 		}
-		if err := r.reject(ctx, err); err != nil {
-			r.present = false // the position stays before it
-			return err
+		if err != nil {
+			if err := r.reject(ctx, err); err != nil {
+				r.present = false // the position stays before it
+				return err
+			}
 		}
+		if r.verdicts != nil {
+			r.verdicts.end(r.place())
+		}
+	}
+	if r.verdicts != nil {
+		r.verdicts.passTo(r.place())
 	}
 	return r.why
 }
+
+// place returns that of the record which scan has found, or else of the next one.
+func (r *valueReader) place() place { return place{r.next, r.offset} }
 
 const decodeAgain = 100 * time.Millisecond // during an outage of the decoder
 

@@ -168,3 +168,7 @@ func (a *Actions) Reset() {
 	clear(a.List)
 	a.List = a.List[:0]
 }
+
+// SomeReads is the Value of ReadAsked from a spout that records a read only for some of its output. The end of its
+// record is then not the end of what it must repeat.
+const SomeReads = 1

@@ -292,9 +292,17 @@ func (d *source) Now() time.Duration { return time.Duration(d.now) * time.Millis
 
 func (d *source) IdleAfter() time.Duration { return d.cfg.Task.Operator.IdleAfter }
 
-// Recorded asks the machine. One that repeats nothing does not answer.
 func (d *source) Recorded() (read string, free bool) {
-	d.machine.Step(recovery.Event{Kind: recovery.ReadAsked}, &d.answers)
+	return d.askRead(recovery.Event{Kind: recovery.ReadAsked})
+}
+
+func (d *source) RecordedVerdicts() (read string, free bool) {
+	return d.askRead(recovery.Event{Kind: recovery.ReadAsked, Value: recovery.SomeReads})
+}
+
+// askRead asks the machine. One that repeats nothing does not answer.
+func (d *source) askRead(question recovery.Event) (read string, free bool) {
+	d.machine.Step(question, &d.answers)
 	defer d.answers.Reset()
 	if len(d.answers.List) == 0 {
 		return "", true

@@ -49,6 +49,9 @@ func (x reject) apply(task reading.Task, steps reading.Steps, records string) er
 			Err:   causes.WithRemedy(cause, remedy),
 		})
 	}
+	if steps.DeadLetters {
+		cause = steps.Blame.Explain(cause)
+	}
 	task.GiveUp(x.raw, cause, steps.Reject != nil && steps.Reject(x.where, x.raw, cause))
 	return nil
 }

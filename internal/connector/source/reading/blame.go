@@ -2,6 +2,7 @@ package reading
 
 import (
 	"encoding/binary"
+	"errors"
 
 	"github.com/askback/askback/internal/connector/source/position"
 	"github.com/askback/askback/internal/stored"
@@ -20,7 +21,7 @@ type Blame struct {
 	NeedsRaw bool
 
 	// A step with a policy may judge a value otherwise the next time, or in other words. So the source
-	// records with each turn which values its steps gave up.
+	// records with each turn which values its steps gave up, and the reason of its own dead letter.
 	Turn     uint64 // counts the turns
 	Verdicts []byte // of the running one
 	recorded []byte // those that are left to repeat
@@ -58,4 +59,17 @@ func (b *Blame) Recalled(step string, n uint64) (reason string, ok bool) {
 	reason = string(r.Text())
 	b.recorded = r.B
 	return reason, true
+}
+
+// ofSource stands for the name of a step in the source's own verdict on a record.
+const ofSource = ""
+
+// Explain returns the cause for the dead letter of a record. In a replay that is the recorded reason, since another
+// decoder, or another version of Go, may word its error differently. Otherwise it notes the reason as a verdict.
+func (b *Blame) Explain(cause error) error {
+	if reason, ok := b.Recalled(ofSource, 0); ok {
+		return errors.New(reason)
+	}
+	b.Note(ofSource, 0, Reason(cause))
+	return cause
 }

@@ -47,6 +47,9 @@ type Task interface {
 	// called. If there is none, free reports whether the source may go on as it likes; it then need
 	// not ask again.
 	Recorded() (read string, free bool)
+	// RecordedVerdicts is Recorded for a source whose output follows from its position, and which records only
+	// Blame.Verdicts.
+	RecordedVerdicts() (read string, free bool)
 	// Repeated reports that the source has done again what Recorded returned.
 	Repeated()
 	// Record records a read: a choice of the running call that a replay could not make again. No
@@ -166,4 +169,5 @@ func (alone) Repeated()                  {}
 func (alone) Record(string)              {}
 func (alone) GiveUp([]byte, error, bool) {}
 
+func (alone) RecordedVerdicts() (string, bool)  { return "", true }
 func (alone) Skips(string, string, []byte) bool { return false }
