@@ -50,3 +50,56 @@ func BenchmarkJSON(b *testing.B) {
 		return err
 	})
 }
+
+// A jsonCart is no plain record, for its maps, and for the escapes in its strings.
+type jsonCart struct {
+	ID       int64 `json:"id"`
+	Customer struct {
+		Name    string            `json:"name"`
+		Address map[string]string `json:"address"`
+	} `json:"customer"`
+	Items []struct {
+		SKU      string   `json:"sku"`
+		Quantity int      `json:"quantity"`
+		Price    float64  `json:"price"`
+		Tags     []string `json:"tags,omitempty"`
+	} `json:"items"`
+	Note *string   `json:"note"`
+	Time time.Time `json:"time"`
+}
+
+var jsonCartRecord = []byte(`{"id":912345678,"customer":{"name":"Zoë Miller","address":{"city":"Leeds",` +
+	`"street":"12 Park Row","zip":"LS1 5HD"}},"items":[{"sku":"A-1001","quantity":2,"price":249.95,` +
+	`"tags":["kitchen","steel"]},{"sku":"B-77","quantity":1,"price":12.5},{"sku":"C-3","quantity":12,` +
+	`"price":0.99,"tags":["sale"]}],"note":"Ring \"twice\"\n","time":"2026-03-04T05:06:07.123Z"}`)
+
+func BenchmarkJSONNested(b *testing.B) {
+	b.Run("struct", benchmarkJSONAs[jsonCart])
+	b.Run("untyped", benchmarkJSONAs[map[string]any])
+}
+
+func benchmarkJSONAs[T any](b *testing.B) {
+	decoder := must.Get(format.JSON[T]().NewDecoder())
+	encoder := must.Get(format.JSON[T]().NewEncoder())
+	var v, zero T
+	b.Run("decode", func(b *testing.B) {
+		b.ReportAllocs()
+		for b.Loop() {
+			v = zero
+			if err := decoder.Decode(b.Context(), jsonCartRecord, &v); err != nil {
+				b.Fatal(err)
+			}
+		}
+	})
+	must.Do(b, json.Unmarshal(jsonCartRecord, &v))
+	b.Run("encode", func(b *testing.B) {
+		b.ReportAllocs()
+		var out []byte
+		var err error
+		for b.Loop() {
+			if out, err = encoder.Append(b.Context(), out[:0], &v); err != nil {
+				b.Fatal(err)
+			}
+		}
+	})
+}
