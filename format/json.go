@@ -342,10 +342,8 @@ func jsonAs(v any, t reflect.Type) any {
 	return reflect.NewAt(t, reflect.ValueOf(v).UnsafePointer()).Interface()
 }
 
-// quickly reports whether the fast library has decoded the text. Earlier versions of it have
-// panicked at invalid input.
-func (d *jsonReader) quickly(text []byte, v any) (ok bool) {
-	defer func() { _ = recover() }()
+// quickly reports whether the fast library has decoded the text.
+func (d *jsonReader) quickly(text []byte, v any) bool {
 	if !d.strict {
 		return fast.Unmarshal(text, v) == nil
 	}
@@ -394,7 +392,7 @@ func (e *jsonWriter) append(dst []byte, v any) (_ []byte, plain bool, err error)
 		v = jsonAs(v, e.twin)
 	}
 	e.out = *bytes.NewBuffer(dst)
-	if e.fast == nil || !e.quickly(v) {
+	if e.fast == nil || e.fast.Encode(v) != nil { // after an error it has written nothing
 		err = e.standard.Encode(v)
 	}
 	out := e.out.Bytes()
@@ -403,10 +401,4 @@ func (e *jsonWriter) append(dst []byte, v any) (_ []byte, plain bool, err error)
 		return dst, false, fmt.Errorf("write as JSON: %s%w", jsonUnwritable(reflect.ValueOf(v)), err)
 	}
 	return out[:len(out)-1], false, nil // without the line feed
-}
-
-// quickly reports whether the fast library has written the value. If not, it has written nothing.
-func (e *jsonWriter) quickly(v any) (ok bool) {
-	defer func() { _ = recover() }()
-	return e.fast.Encode(v) == nil
 }
