@@ -20,8 +20,8 @@ import (
 	"github.com/askback/askback/internal/stored"
 )
 
-// This file and encodings.go read pages. We rejected the library's reader, since it believes the sizes in a file: one
-// wrong byte makes it allocate gigabytes, and a damaged LZ4 page doubles a buffer until the process dies.
+// This file and encodings.go read pages. The library's reader cannot be bounded: it decodes a whole page at once, and
+// no header states the size of the result. It also makes up values for dictionary indexes that a damaged page lacks.
 
 const (
 	maxPageHeader = 16 << 20 // also the largest page that we believe without the footer's word

@@ -96,6 +96,16 @@ func TestSmallFilesStayWithinTheirRoom(t *testing.T) {
 	// One miniblock has 2^30 lengths, all 1, and the texts are missing.
 	lengths := slices.Concat(number(1<<30), []byte{1}, number(1<<30), []byte{2, 0, 0})
 	deltas := page(meta.DataPage, 1<<30, meta.DeltaLengthByteArray, lengths, 0)
+	// Each text is the one before and one more byte, so a page of 32 KiB holds 512 MiB of values.
+	const texts = 1 << 15
+	block := slices.Concat(number(texts), []byte{1}, number(texts))
+	growing := slices.Concat(block, []byte{0, 2, 0}, block, []byte{2, 0, 0}, make([]byte, texts))
+	prefixes := page(meta.DataPage, texts, meta.DeltaByteArray, growing, 0)
+	// The page has two of its four indexes.
+	fewIndexes := slices.Concat(
+		page(meta.DictionaryPage, 2, 0, nil, 16),
+		page(meta.DataPage, 4, meta.RLEDictionary, []byte{1, 2 << 1, 1}, 0),
+	)
 	longText := page(meta.DataPage, 1, meta.Plain, binary.LittleEndian.AppendUint32(nil, 100<<20), 101<<20)
 	for name, c := range map[string]struct {
 		file []byte
@@ -109,6 +119,8 @@ func TestSmallFilesStayWithinTheirRoom(t *testing.T) {
 		"long text":             {fileOf(meta.ByteArray, 1, longText), "the row has more than"},
 		"pages without rows":    {fileOf(meta.Int64, 1000, bytes.Repeat(large, 1000)), "its rows use little"},
 		"lengths in no bytes":   {fileOf(meta.ByteArray, 1<<30, deltas), "a page is damaged"},
+		"growing prefixes":      {fileOf(meta.ByteArray, texts, prefixes), "<nil>"},
+		"too few indexes":       {fileOf(meta.Int64, 4, fewIndexes), "a page is damaged"},
 		"footer of empty structs": {
 			framed([]byte("PAR1"), append([]byte{0x49, 0xfc, 100}, bytes.Repeat(group, 100)...)), noRoom,
 		},
