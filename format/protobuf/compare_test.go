@@ -93,6 +93,20 @@ func TestNumbersAreNotCut(t *testing.T) {
 	}
 }
 
+func TestSchemasInOtherGrammarsAreRead(t *testing.T) {
+	for _, schema := range []string{
+		`message Timestamp { option (x) = [{a: 1}, {a: 2}]; int64 seconds = 1 [(y) = ["a", "b"]]; }`,
+		`edition = "2024"; import option "o.proto";
+		export message Timestamp { local enum E { A = 0; } int64 seconds = 1; }`,
+	} {
+		f := protobuf.Registered[*timestamppb.Timestamp](versions(t, sr.Schema{Schema: schema}))
+		got, err := encode(t, f, &timestamppb.Timestamp{Seconds: 7}) // it fails if the schema lacks the field
+		if got != one+"\x08\x07" || err != nil {
+			t.Errorf("%s: written as %q, %v", schema, got, err)
+		}
+	}
+}
+
 func TestNestedTypesAreCompared(t *testing.T) {
 	for schema, text := range map[string]string{
 		`message Type { Context source_context = 5; } message Context { string file_name = 1; }`:      "",

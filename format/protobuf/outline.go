@@ -79,7 +79,8 @@ func (s schema) describe(parent *outline, messages []*descriptorpb.DescriptorPro
 // tokens matches comments, strings, words and the signs that matter.
 var tokens = regexp.MustCompile(`//.*|/\*(?s:.*?)\*/|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|-?[\w.]+|[{};=:<\[\]]`)
 
-// scan reads the text of a file. The registry has checked its grammar.
+// scan reads the text of a file. The registry has checked its grammar, which may differ from that of a compiler such
+// as protocompile: it may allow a list as the value of an option, or a later edition.
 func (s schema) scan(text string) (*outline, error) {
 	type block struct {
 		*outline // nil for one that has no fields
