@@ -13,6 +13,8 @@ import (
 	"time"
 )
 
+// We write records ourselves, since the library's encoder writes the entries of a map in random order: see mapWriter.
+
 // A writer appends a value. Ctx is only for warnings.
 type writer func(ctx context.Context, dst []byte, v reflect.Value, depth int) ([]byte, error)
 
