@@ -30,9 +30,13 @@ type Registry struct {
 	// IgnoreRules names rules of a schema's ruleSet that need not be applied. Askback applies none, warns
 	// of a condition, and fails at a rule that should change a value. A sink never ignores one that encrypts.
 	IgnoreRules []string
-	// BareBytes reads and writes a value whose whole Avro schema is "bytes" without its length, as
-	// Confluent's clients do. By default it has its length, as in release 0.2.
-	BareBytes bool
+	// A value whose whole Avro schema is "bytes" is read and written without its length, as Confluent's
+	// clients do. Other writers put the length in front, so a record that begins with the length of its
+	// rest is ambiguous, and a source fails at it unless one of these is set.
+	//
+	// BareBytes declares that no record has a length. BytesHaveLength declares that every record has one,
+	// and makes a sink write it.
+	BareBytes, BytesHaveLength bool
 
 	// Subject is where a sink finds its schema. Confluent's clients use "TOPIC-value" and "TOPIC-key" by
 	// default. A source needs it only for its context, as in ":.eu:orders-value"; ":.:" is the default one.

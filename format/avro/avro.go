@@ -66,7 +66,6 @@ type coder struct {
 	own                             *node  // nil if none can be derived
 	read                            reader // of the records of own
 	write                           writer
-	warnOfLength                    func(context.Context)
 
 	lastFile atomic.Pointer[filePlan] // most files of a source have one schema
 	registry *registry.Client         // nil if it is plain
@@ -122,7 +121,6 @@ func newCoder(t reflect.Type, r *format.Registry, text string, container bool, d
 		s, err := avro.Parse(c.text)
 		return s, bolt.Permanent(cmp.Or(c.parse(), err))
 	})
-	c.warnOfLength = warning(`a value whose schema is just "bytes" has its length, as in release 0.2: for Confluent's clients, set Registry.BareBytes`)
 	c.resolved = registry.NewCache(c.resolveWhole)
 	if container {
 		return packer{coder: c}
@@ -174,21 +172,6 @@ func (c *coder) resolve(ctx context.Context, id registry.Key) (read reader, err 
 		read = c.wholeBytes(read)
 	}
 	return read, c.registry.CheckReading(ctx, id, found, p.lacks, func(tag string) bool { return slices.Contains(p.tags, any(tag)) })
-}
-
-// wholeBytes is for a registered value whose whole schema is bytes. Confluent's clients leave out its length, and release
-// 0.2 did not. Their first byte may look like a length, so the program says which it is.
-func (c *coder) wholeBytes(read reader) reader {
-	return func(in *input, v reflect.Value) error {
-		if size, n := binary.Varint(in.b); c.registry.BareBytes {
-			in.b = appendString(nil, in.b)
-		} else if n <= 0 || size != int64(len(in.b)-n) {
-			return unreadable{errors.New(`its schema is just "bytes", and it has no length: if Confluent's clients write it, set Registry.BareBytes`)}
-		} else {
-			c.warnOfLength(in.ctx)
-		}
-		return read(in, v)
-	}
 }
 
 func (c *coder) readerOf(p *planner, w *node) (reader, error) {
@@ -297,11 +280,9 @@ func (c *coder) Append(ctx context.Context, dst []byte, v any) ([]byte, error) {
 		dst = binary.BigEndian.AppendUint32(append(dst, 0), id)
 	}
 	out, err := c.write(ctx, dst, reflect.ValueOf(v).Elem(), 0)
-	if whole := err == nil && c.registry != nil && c.own.kind == "bytes"; whole && c.registry.BareBytes { // see wholeBytes
+	if err == nil && c.registry != nil && c.own.kind == "bytes" && !c.hasLength(ctx) {
 		_, size := binary.Varint(out[len(dst):])
 		out = slices.Delete(out, len(dst), len(dst)+size)
-	} else if whole {
-		c.warnOfLength(ctx)
 	}
 	return out, err
 }

@@ -623,30 +623,6 @@ func TestEncryptedFieldThatIsNotRead(t *testing.T) {
 	must.Do(t, must.Get(avro.Registered[Order](r, schema).NewDecoder()).Decode(rules.NewContext(t.Context(), rules.Sixth), []byte(one+body), new(Order)))
 }
 
-// Release 0.2 wrote the length, and Confluent's clients do not.
-func TestWholeSchemaIsBytes(t *testing.T) {
-	r := registryWith(t, `"bytes"`)
-	f := avro.Registered[[]byte](r, `"bytes"`)
-	ctx, w := listen(t)
-	var got []byte
-	record := must.Get(must.Get(f.NewEncoder()).Append(ctx, nil, new([]byte("a"))))
-	if err := must.Get(f.NewDecoder()).Decode(ctx, record, &got); string(record) != one+"\x02a" || string(got) != "a" || err != nil || len(w.all) != 1 {
-		t.Errorf("written as %q, and read as %q, %v, with the warnings %q", record, got, err, w.all)
-	}
-	for _, bare := range []string{"", "abc", "\x02ab"} {
-		_, err := decode(t, f, one+bare)
-		wantFailure(t, err, "set Registry.BareBytes")
-	}
-	r.BareBytes = true
-	f = avro.Registered[[]byte](r, `"bytes"`)
-	for _, bare := range []string{"", "abc", "\x02a"} {
-		record := must.Get(encode(t, f, []byte(bare)))
-		if got, err := decode(t, f, record); record != one+bare || string(got) != bare || err != nil {
-			t.Errorf("%q is written as %q, and read as %q, %v", bare, record, got, err)
-		}
-	}
-}
-
 // Drop may skip another type if the topic is meant to have ours too. Otherwise it would skip all.
 func TestOtherTypeOnTheTopic(t *testing.T) {
 	broken := strings.Replace(paid, "cents", "amount", 1)

@@ -59,6 +59,8 @@ func (c *Client) Check(writing bool) error {
 		return errors.New("format.Registry needs User and Password together")
 	case c.Password != nil && c.Token != nil:
 		return errors.New("format.Registry has both Password and Token: choose one")
+	case c.BareBytes && c.BytesHaveLength:
+		return errors.New("format.Registry has both BareBytes and BytesHaveLength: choose one")
 	case writing && strings.Trim(c.Subject, ".") == "":
 		return errors.New(`format.Registry.Subject is needed for writing: for the values of a topic it is usually "TOPIC-value"`)
 	}

@@ -8,6 +8,10 @@ import "context"
 // Protobuf messages. It looked up all ids in the default context of a registry, and read no rules there.
 func (r Rules) ResolvesWholeSchemas() bool { return r.upTo(Sixth) }
 
+// AvroBytesHaveLength reports whether a registered value whose whole Avro schema is "bytes" is read and written with
+// its length in front by default, as up to release 0.4.
+func (r Rules) AvroBytesHaveLength() bool { return r.upTo(Eighth) }
+
 type contextKey struct{}
 
 // NewContext returns the context for calls under some rules. It is for formats, which see no bolt.Task.
