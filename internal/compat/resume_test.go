@@ -4,9 +4,11 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -36,12 +38,28 @@ func fixturePath(format int, name string) string {
 	return filepath.Join("testdata", fmt.Sprint("format", format), name+".tar.gz")
 }
 
-// sampled reports whether this run resumes a fixture. A sample has the oldest and the newest
-// format, without large state.
+// writers are the commits of the releases, by their formats. The other formats lie between releases.
+var writers = map[int]string{1: "1dc19132", 6: "2c1d4c47", 7: "b8f39f57", 8: "6d7d0e0a"}
+
+// newestReleased is the format of the last release.
+var newestReleased = slices.Max(slices.Collect(maps.Keys(writers)))
+
+// sample names the fixtures of each release that every run resumes.
+var sample = []string{
+	"folds-backtrack", "windows-barrier", "files-backtrack", "streams-backtrack", "direct-backtrack",
+	"letters-backtrack", "joins" + savedSuffix,
+}
+
+// sampled reports whether this run resumes a fixture. CI adds all of the last release to the sample,
+// and the nightly run all others.
 func sampled(path string) bool {
-	dir := filepath.Base(filepath.Dir(path))
-	small := !strings.HasPrefix(filepath.Base(path), "large")
-	return nightly.Full() || small && (dir == "format1" || dir == fmt.Sprint("format", stored.Format))
+	name := strings.TrimSuffix(filepath.Base(path), ".tar.gz")
+	for format := range writers {
+		if path == fixturePath(format, name) {
+			return slices.Contains(sample, name) || nightly.Full() && format == newestReleased || nightly.Long()
+		}
+	}
+	return nightly.Long()
 }
 
 // fixtureNames returns the names of the fixtures that a format must have.
@@ -54,10 +72,21 @@ func fixtureNames() (names []string) {
 	return append(names, clusterFixture)
 }
 
-func TestPresentFormatHasFixtures(t *testing.T) {
+// A format has fixtures from its release on, and only that release has written them.
+func TestReleasedFormatsHaveFixtures(t *testing.T) {
+	if stored.Format > newestReleased+1 {
+		t.Errorf("format %d has no fixtures: only a released format needs a successor", stored.Format-1)
+	}
+	for format, commit := range writers {
+		note := filepath.Join(filepath.Dir(fixturePath(format, "")), "COMMIT")
+		named := strings.Fields(string(must.Get(os.ReadFile(note))))
+		if len(named) != 1 || !strings.HasPrefix(named[0], commit) {
+			t.Errorf("%s names %v, want only %s: a changed encoding needs a new format", note, named, commit)
+		}
+	}
 	for _, name := range fixtureNames() {
-		if _, err := os.Stat(fixturePath(stored.Format, name)); err != nil {
-			t.Errorf("%v: commit your change, and run the command in doc.go", err)
+		if _, err := os.Stat(fixturePath(newestReleased, name)); err != nil {
+			t.Errorf("%v: run the command in doc.go", err)
 		}
 	}
 }
@@ -66,7 +95,7 @@ func TestResume(t *testing.T) { resumeAll(t, nil) }
 
 func TestResumePostgres(t *testing.T) {
 	suite.System(t)
-	resumeAll(t, pgtest.Start(t))
+	resumeAll(t, pgtest.StartLogical(t))
 }
 
 // Formats 1 and 2 lack the times of expiring keys. The upgrade says that it estimates them.
@@ -86,6 +115,34 @@ func TestEstimatedExpiryWarns(t *testing.T) {
 				t.Errorf("warned: %v", warned.Load())
 			}
 		})
+	}
+}
+
+// No read shows less than one before the kill has, though the snapshot is older.
+func TestReadsDoNotGoBack(t *testing.T) {
+	s := must.Get(scenario.Named("viewed-backtrack"))
+	t.Chdir(unpack(t, must.Get(os.ReadFile(fixturePath(newestReleased, s.Name())))))
+	seen := must.Get(strconv.ParseInt(string(must.Get(os.ReadFile("seen"))), 10, 64))
+	job, answered := new(askback.Job), make(chan struct{})
+	var first atomic.Int64
+	e := &scenario.Env{Size: scenario.Size, Pauses: true, Read: func(_ string, n int64) {
+		first.CompareAndSwap(0, n)
+		select {
+		case <-answered:
+		case <-time.After(time.Millisecond): // a slow source leaves time for a wrong answer
+		}
+	}}
+	var count int64
+	var err error
+	go func() {
+		defer close(answered)
+		count, err = scenario.Count(t.Context(), job)
+	}()
+	runToEnd(t, s, e, askback.WithJob(job))
+	<-answered
+	must.Do(t, err)
+	if count < seen || first.Load() >= seen {
+		t.Errorf("a read shows %d, one before the kill %d, and the source resumed at %d", count, seen, first.Load())
 	}
 }
 
@@ -121,12 +178,10 @@ func resume(t *testing.T, s scenario.Scenario, fixture []byte, pg *pgtest.Server
 		must.Get(os.Stat("store/state"))
 		must.Do(t, os.RemoveAll("store/state"))
 	}
-	switch s.Outside {
-	case scenario.NATS:
-		e.NATS = serve(t, "store")
-	case scenario.Postgres:
-		e.DSN = emptied(t, pg)
-		must.Do(t, e.Exec(string(must.Get(os.ReadFile("tables.sql")))))
+	restoreOutside(t, s, e, pg)
+	var published []string
+	if s.Stalls {
+		published = must.Get(s.Got(e))
 	}
 	if s.Strategy == strategy.Backtrack {
 		checkLog(t, s, e, fixture)
@@ -138,16 +193,16 @@ func resume(t *testing.T, s scenario.Scenario, fixture []byte, pg *pgtest.Server
 		}
 	}
 
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	report, err := askback.Run(ctx, s.Build(e), append(s.Options(e), more...)...)
-	must.Do(t, err)
+	report := runToEnd(t, s, e, more...)
 	if !report.Resumed || len(first) == 0 {
 		t.Errorf("resumed: %v, with %d sources that read on", report.Resumed, len(first))
 	}
 	for source, n := range first {
 		if n < 10 || n > e.Size*6/10 {
 			t.Errorf("source %s went on at value %d of %d: want a stored position in the first half", source, n, e.Size)
+		}
+		if s.Stalls {
+			checkAhead(t, published, source, n)
 		}
 	}
 	if got := report.Totals().Dropped; got != s.Dropped {
@@ -159,12 +214,77 @@ func resume(t *testing.T, s scenario.Scenario, fixture []byte, pg *pgtest.Server
 	compareResult(t, s, e)
 }
 
-// compareResult compares the output with the sequential result.
-func compareResult(t *testing.T, s scenario.Scenario, e *scenario.Env) {
-	got, want := must.Get(s.Got(e)), s.Want(e.Size)
+// restoreOutside starts the servers of a scenario with the data in the working directory.
+func restoreOutside(t *testing.T, s scenario.Scenario, e *scenario.Env, pg *pgtest.Server) {
+	switch s.Outside {
+	case scenario.NATS:
+		e.NATS = serve(t, "store")
+	case scenario.Postgres:
+		e.DSN = emptied(t, pg)
+		must.Do(t, e.Exec(string(must.Get(os.ReadFile("tables.sql")))))
+	case scenario.Services:
+		all := startServices(t, ".")
+		all.restore()
+		e.Kafka, e.S3, e.HTTP, e.Delivered = all.broker.Addr, all.store.URL, all.receiver.URL, all.delivered
+	}
+}
+
+// runToEnd runs a scenario until its input ends. An endless one is drained when it has the sequential result.
+func runToEnd(t *testing.T, s scenario.Scenario, e *scenario.Env, more ...askback.Option) *askback.Report {
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	options := append(s.Options(e), more...)
+	if !s.Endless {
+		report, err := askback.Run(ctx, s.Build(e), options...)
+		must.Do(t, err)
+		return report
+	}
+	var report *askback.Report
+	var err error
+	var running sync.WaitGroup
+	drain := make(chan struct{})
+	running.Go(func() {
+		defer cancel()
+		report, err = askback.Run(ctx, s.Build(e), append(options, askback.WithDrain(drain, 0))...)
+	})
+	want := slices.Sorted(slices.Values(s.Want(e.Size)))
+	for ctx.Err() == nil && !slices.Equal(slices.Sorted(slices.Values(unstamped(s, e))), want) {
+		time.Sleep(100 * time.Millisecond)
+	}
+	close(drain)
+	running.Wait()
+	if err != nil {
+		compareResult(t, s, e)
+		t.Fatal(err)
+	}
+	return report
+}
+
+// checkAhead fails unless the sink had published a dead letter that a source, resumed at a value, emits again.
+func checkAhead(t *testing.T, published []string, source string, from int64) {
+	var letters int64
+	for _, line := range published {
+		if strings.HasPrefix(line, "dead "+source+" ") {
+			letters++
+		}
+	}
+	if letters <= scenario.BadBefore(from) {
+		t.Errorf("source %s resumed at value %d, and the sink had only %d of its dead letters", source, from, letters)
+	}
+}
+
+// unstamped returns the output without what differs from run to run.
+func unstamped(s scenario.Scenario, e *scenario.Env) []string {
+	got := must.Get(s.Got(e))
 	for i := range got {
 		got[i] = scenario.Unstamped(got[i])
 	}
+	return got
+}
+
+// compareResult compares the output with the sequential result.
+func compareResult(t *testing.T, s scenario.Scenario, e *scenario.Env) {
+	got, want := unstamped(s, e), s.Want(e.Size)
 	if s.Ordered {
 		checkOrder(t, got, e.Size*3/4)
 	}
@@ -254,9 +374,12 @@ func serve(t *testing.T, dir string) *nats.Conn {
 	return nc
 }
 
-// emptied removes all tables, and returns the connection string.
+// emptied removes all tables, publications and slots, and returns the connection string.
 func emptied(t *testing.T, pg *pgtest.Server) string {
 	e := scenario.Env{DSN: pg.DSN()}
-	must.Do(t, e.Exec("DROP SCHEMA public CASCADE; CREATE SCHEMA public"))
+	must.Do(t, e.Exec("DROP PUBLICATION IF EXISTS askback; DROP SCHEMA public CASCADE; CREATE SCHEMA public"))
+	for len(must.Get(e.Query("SELECT slot_name FROM pg_replication_slots"))) > 0 { // its reader may be about to leave
+		must.Do(t, e.Exec("SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE NOT active"))
+	}
 	return e.DSN
 }

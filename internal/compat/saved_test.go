@@ -31,6 +31,9 @@ func saves(s scenario.Scenario) bool {
 	if s.Shape == "dormant" { // TestRollbackFormat8 drains its other fixture
 		return false
 	}
+	if s.Begin != nil { // a drain has nothing beside it
+		return false
+	}
 	return s.Strategy == strategy.Backtrack && s.Outside != scenario.NATS && s.Shape != "waits" && s.Shape != "identified" && !s.Files && !s.OnDisk
 }
 
@@ -46,11 +49,10 @@ func savedScenario(name string) (s scenario.Scenario, ok bool) {
 func runSaved(t *testing.T, bin string, s scenario.Scenario, pg *pgtest.Server) []byte {
 	dir := t.TempDir()
 	must.Do(t, os.Mkdir(filepath.Join(dir, "out"), 0o755))
-	output(t, dir, filepath.Join(bin, "program"), "-drain", "-dsn", emptied(t, pg), s.Name())
+	args, stop := startOutside(t, bin, dir, s, pg)
+	output(t, dir, slices.Concat([]string{filepath.Join(bin, "program"), "-drain"}, args, []string{s.Name()})...)
 	output(t, dir, filepath.Join(bin, "askback"), "savepoint", "--dir", "store", savedFile)
-	if s.Outside == scenario.Postgres {
-		must.Do(t, os.WriteFile(filepath.Join(dir, "tables.sql"), dump(t, pg), 0o644))
-	}
+	stop()
 	return pack(t, dir)
 }
 
@@ -58,7 +60,7 @@ func TestSavepoints(t *testing.T) { beginAll(t, nil) }
 
 func TestSavepointsPostgres(t *testing.T) {
 	suite.System(t)
-	beginAll(t, pgtest.Start(t))
+	beginAll(t, pgtest.StartLogical(t))
 }
 
 // beginAll begins from the savepoints of all formats: those that need PostgreSQL, or with nil the others.
@@ -84,19 +86,13 @@ func beginFrom(t *testing.T, s scenario.Scenario, fixture []byte, pg *pgtest.Ser
 			}
 		}}
 		t.Chdir(unpack(t, fixture))
-		if s.Outside == scenario.Postgres {
-			e.DSN = emptied(t, pg)
-			must.Do(t, e.Exec(string(must.Get(os.ReadFile("tables.sql")))))
-		}
+		restoreOutside(t, s, e, pg)
 		from := askback.WithWriteAgain(cmp.Or(map[string]string{"files": "json"}[s.Shape], "out")) // any choice makes the state move
 		if fromFile {
 			must.Do(t, os.RemoveAll("store"))
 			from = askback.WithSavepoint(savedFile)
 		}
-		ctx, cancel := context.WithTimeout(t.Context(), patience)
-		report, err := askback.Run(ctx, s.Build(e), append(s.Options(e), from)...)
-		cancel()
-		must.Do(t, err)
+		report := runToEnd(t, s, e, from)
 		if !report.Moved || early.Load() || report.Totals().Dropped != s.Dropped {
 			t.Errorf("moved: %v; a source began at its first value: %v; %d tuples dropped, want %d", report.Moved, early.Load(), report.Totals().Dropped, s.Dropped)
 		}

@@ -29,7 +29,7 @@ func TestWriteFixtures(t *testing.T) {
 		t.Skip("a command, not a check: it needs -commit")
 	}
 	bin, format := buildCommit(t, *commit)
-	pg := pgtest.Start(t)
+	pg := pgtest.StartLogical(t)
 	lacking := 0
 	for _, name := range fixtureNames() {
 		path := must.Get(filepath.Abs(fixturePath(format, name)))
@@ -58,7 +58,7 @@ func TestWriteFixtures(t *testing.T) {
 		})
 	}
 	if lacking == 0 {
-		t.Fatalf("format %d has all its fixtures, and none is replaced: raise stored.Format for a new one", format)
+		t.Fatalf("format %d has all its fixtures, and none is replaced: a release with a new one writes its own", format)
 	}
 	note := filepath.Join(filepath.Dir(fixturePath(format, "")), "COMMIT")
 	known, _ := os.ReadFile(note) // missing for a new format
@@ -73,27 +73,37 @@ func runHalf(t *testing.T, bin string, s scenario.Scenario, pg *pgtest.Server) [
 	defer cancel()
 	dir := t.TempDir()
 	must.Do(t, os.Mkdir(filepath.Join(dir, "out"), 0o755))
-	run := exec.CommandContext(ctx, filepath.Join(bin, "program"))
-	after := func() {}
-	switch s.Outside {
-	case scenario.NATS:
-		server := exec.CommandContext(ctx, filepath.Join(bin, "askback"), "server", "--listen", "127.0.0.1:0", "--dir", "store")
-		server.Dir = dir
-		said := bufio.NewReader(must.Get(server.StdoutPipe()))
-		must.Do(t, server.Start())
-		after = func() { _, _ = server.Process.Kill(), server.Wait() } // both fail once it is dead
-		defer after()
-		run.Args = append(run.Args, "-server", regexp.MustCompile(`nats://[\d.:]+`).FindString(must.Get(said.ReadString('\n'))))
-	case scenario.Postgres:
-		run.Args = append(run.Args, "-dsn", emptied(t, pg))
-		after = func() { must.Do(t, os.WriteFile(filepath.Join(dir, "tables.sql"), dump(t, pg), 0o644)) }
-	}
-	run.Dir, run.Args = dir, append(run.Args, s.Name())
+	args, stop := startOutside(t, bin, dir, s, pg)
+	run := exec.CommandContext(ctx, filepath.Join(bin, "program"), append(args, s.Name())...)
+	run.Dir = dir
 	if said, err := run.CombinedOutput(); ctx.Err() != nil || fmt.Sprint(err) != "signal: killed" {
 		t.Fatalf("the program did not kill itself: %v\n%s", err, said)
 	}
-	after()
+	stop()
 	return pack(t, dir)
+}
+
+// startOutside starts the servers of a scenario. It returns the program's flags for them, and a function that
+// leaves their data in dir.
+func startOutside(t *testing.T, bin, dir string, s scenario.Scenario, pg *pgtest.Server) (args []string, stop func()) {
+	switch s.Outside {
+	case scenario.NATS:
+		server := exec.Command(filepath.Join(bin, "askback"), "server", "--listen", "127.0.0.1:0", "--dir", "store")
+		server.Dir = dir
+		said := bufio.NewReader(must.Get(server.StdoutPipe()))
+		must.Do(t, server.Start())
+		stop = func() { _, _ = server.Process.Kill(), server.Wait() } // both fail once it is dead
+		t.Cleanup(stop)
+		return []string{"-server", regexp.MustCompile(`nats://[\d.:]+`).FindString(must.Get(said.ReadString('\n')))}, stop
+	case scenario.Postgres:
+		stop = func() { must.Do(t, os.WriteFile(filepath.Join(dir, "tables.sql"), dump(t, pg), 0o644)) }
+		return []string{"-dsn", emptied(t, pg)}, stop
+	case scenario.Services:
+		all := startServices(t, dir)
+		all.fill()
+		return []string{"-kafka", all.broker.Addr, "-s3", all.store.URL, "-http", all.receiver.URL}, all.save
+	}
+	return nil, func() {}
 }
 
 // dump returns the statements that make all tables, without what depends on PostgreSQL's version.

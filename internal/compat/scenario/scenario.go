@@ -33,7 +33,8 @@ type Scenario struct {
 	Strategy strategy.Strategy
 	Outside  Outside
 
-	Prepare func(*Env) error // makes the input before the first run; may be nil
+	Prepare func(*Env) error      // makes the input before the first run; may be nil
+	Begin   func() askback.Option // starts what runs beside the job that is killed; may be nil
 	Build   func(*Env) topology.Topology
 	Got     func(*Env) ([]string, error) // reads the output
 	Want    func(size int64) []string    // computes it sequentially
@@ -44,6 +45,8 @@ type Scenario struct {
 	OnDisk     bool
 	Ordered    bool // each line begins with a key and the number of its event, which rises for each key
 	Fails      bool // the run that writes its savepoint ends with a failure; see Env.Fails
+	Endless    bool // a source never ends, so the job is drained when its output is complete
+	Stalls     bool // the sources stand still before the kill, so the sinks' snapshots are newer than theirs
 }
 
 // An Outside is the server that a scenario needs beside its working directory.
@@ -54,6 +57,7 @@ const (
 	None     Outside = iota
 	NATS             // it keeps the task log, too
 	Postgres         // the task log is in the working directory
+	Services         // Kafka, S3 and a receiver of HTTP
 )
 
 // All are the scenarios that run in one process.
@@ -114,6 +118,10 @@ type Env struct {
 	Pauses bool
 	// Fails has a step fail on one tuple, in a scenario that has such a step.
 	Fails bool
+
+	// These are for Services: their addresses, and a function that returns all lines that they have got.
+	Kafka, S3, HTTP string
+	Delivered       func() []string
 
 	// The rest is for Cluster.
 	Dir     string            // holds the files in place of the working directory

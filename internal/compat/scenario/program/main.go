@@ -22,6 +22,9 @@ func main() {
 	}
 	e := &scenario.Env{Size: scenario.Size, Pauses: true}
 	flag.StringVar(&e.DSN, "dsn", "", "connection string of PostgreSQL")
+	flag.StringVar(&e.Kafka, "kafka", "", "address of the Kafka broker")
+	flag.StringVar(&e.S3, "s3", "", "URL of the S3 store")
+	flag.StringVar(&e.HTTP, "http", "", "URL of the HTTP receiver")
 	server := flag.String("server", "", "URL of the NATS server")
 	drain := flag.Bool("drain", false, "end with a drain, which leaves a savepoint")
 	flag.Parse()
@@ -48,9 +51,14 @@ func runHalf(e *scenario.Env, name, server string) error {
 		return err
 	}
 	e.Read = func(_ string, n int64) {
-		if time.Sleep(time.Millisecond); n >= e.Size/2 {
-			_ = self.Kill() // if it fails, the run ends and says so
+		time.Sleep(time.Millisecond)
+		if n < e.Size/2 {
+			return
 		}
+		if s.Stalls {
+			time.Sleep(time.Second)
+		}
+		_ = self.Kill() // if it fails, the run ends and says so
 	}
 	if s.Outside == scenario.NATS {
 		if e.NATS, err = nats.Connect(server); err != nil {
@@ -62,6 +70,10 @@ func runHalf(e *scenario.Env, name, server string) error {
 			return err
 		}
 	}
-	_, err = askback.Run(context.Background(), s.Build(e), s.Options(e)...)
+	options := s.Options(e)
+	if s.Begin != nil {
+		options = append(options, s.Begin())
+	}
+	_, err = askback.Run(context.Background(), s.Build(e), options...)
 	return errors.Join(errors.New("the run ended before it was killed"), err)
 }
