@@ -1,8 +1,9 @@
 package plaintext
 
 import (
-	"strconv"
-	"strings"
+	"archive/tar"
+	"bytes"
+	"errors"
 )
 
 const headBytes = 512 // a header of tar
@@ -63,22 +64,14 @@ func kindOf(head []byte) string {
 		return "bzip2"
 	case at(0, "\x5d\x00\x00") && at(5, "\xff\xff\xff\xff\xff\xff\xff\xff"):
 		return "lzma"
-	case (at(257, "ustar\x00") || at(257, "ustar  \x00")) && len(head) >= headBytes && tarSumFits(head[:headBytes]):
+	case (at(257, "ustar\x00") || at(257, "ustar  \x00")) && len(head) >= headBytes && isTarHeader(head[:headBytes]):
 		return "tar"
 	}
 	return ""
 }
 
-// tarSumFits reports whether a header holds the sum of its bytes, among which those of the sum count as spaces.
-func tarSumFits(header []byte) bool {
-	const from, to = 148, 156
-	var sum uint64
-	for i, c := range header {
-		if from <= i && i < to {
-			c = ' '
-		}
-		sum += uint64(c)
-	}
-	held, err := strconv.ParseUint(strings.Trim(string(header[from:to]), " \x00"), 8, 32)
-	return err == nil && held == sum
+// isTarHeader reports whether a block is a valid header. The blocks that it announces may be missing.
+func isTarHeader(block []byte) bool {
+	_, err := tar.NewReader(bytes.NewReader(block)).Next()
+	return !errors.Is(err, tar.ErrHeader)
 }

@@ -55,16 +55,18 @@ func TestTextIsNoArchive(t *testing.T) {
 }
 
 func TestArchivesAreRefusedByName(t *testing.T) {
-	tarred := func(format tar.Format) string {
+	tarred := func(name string, format tar.Format) string {
 		var b bytes.Buffer
 		w := tar.NewWriter(&b)
-		must.Do(t, errors.Join(w.WriteHeader(&tar.Header{Name: "a", Format: format}), w.Close()))
+		must.Do(t, errors.Join(w.WriteHeader(&tar.Header{Name: name, Format: format}), w.Close()))
 		return b.String()
 	}
 	for _, tt := range [][2]string{
 		{"zip without a file", "PK\x05\x06\x00\x00"}, {"7z", "7z\xbc\xaf\x27\x1c"},
 		{"legacy lz4", "\x02\x21\x4c\x18\x64"},
-		{"lzma", "\x5d\x00\x00\x80\x00\xff\xff\xff\xff\xff\xff\xff\xff"}, {"tar", tarred(tar.FormatUSTAR)}, {"tar", tarred(tar.FormatGNU)},
+		{"lzma", "\x5d\x00\x00\x80\x00\xff\xff\xff\xff\xff\xff\xff\xff"}, {"tar", tarred("a", tar.FormatUSTAR)},
+		{"tar", tarred("a", tar.FormatGNU)}, {"tar", tarred(strings.Repeat("a", 200), tar.FormatGNU)},
+		{"tar", tarred("ä", tar.FormatPAX)},
 	} {
 		for _, content := range [][]byte{[]byte(tt[1]), savedtest.Gzip([]byte(tt[1]))} {
 			var archive *ArchiveError
@@ -182,8 +184,13 @@ func TestWideText(t *testing.T) {
 			t.Errorf("%q is read as %q, %v", content, got, err)
 		}
 	}
+	// U+FFFD is a character like any other, and does not hide an invalid one behind it.
+	got, err := decoded(t, []byte("\xfe\xff\xd8\x3d\xde\x00\xff\xfd\xdc\x00\x00a"))
+	if got != Mark+"\U0001F600\uFFFD" || err == nil || err.Error() != "decode UTF-16BE: 0xdc00 is no character" {
+		t.Errorf("%q, %v", got, err)
+	}
 	// Pairs of code units lie across the ends of buffers.
-	got, err := decoded(t, []byte("\xff\xfe"+strings.Repeat("\x3d\xd8\x00\xde", 20_000)))
+	got, err = decoded(t, []byte("\xff\xfe"+strings.Repeat("\x3d\xd8\x00\xde", 20_000)))
 	if got != Mark+strings.Repeat("\U0001F600", 20_000) || err != nil {
 		t.Errorf("%d bytes, %v", len(got), err)
 	}
