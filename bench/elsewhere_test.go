@@ -3,16 +3,14 @@ package bench
 import (
 	"testing"
 	"time"
+
+	"github.com/prometheus/procfs"
 )
 
-// The time of processors that were idle does not count, and what is no such figure is refused.
+// The time of processors that were idle does not count.
 func TestBusy(t *testing.T) {
-	if all, ok := busy("cpu  100 20 3 9999 8888 4 5 6 0 0\ncpu0 1 1 1 1 1 1 1 1 0 0\n"); !ok || all != 1380*time.Millisecond {
-		t.Errorf("%v, %v", all, ok)
-	}
-	for _, text := range []string{"", "cpu 1 2 3", "cpu 1 2 3 4 5 6 7 x", "intr 1 2 3 4 5 6 7 8 9"} {
-		if _, ok := busy(text); ok {
-			t.Errorf("%q was read", text)
-		}
+	cpu := procfs.CPUStat{User: 100, Nice: 20, System: 3, Idle: 9999, Iowait: 8888, IRQ: 4, SoftIRQ: 5, Steal: 6}
+	if got := busy(cpu); got != 138*time.Second {
+		t.Error(got)
 	}
 }

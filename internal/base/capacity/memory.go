@@ -2,15 +2,14 @@
 package capacity
 
 import (
-	"io/fs"
+	"cmp"
 	"math"
 	"os"
-	"path"
 	"runtime/debug"
 	"runtime/metrics"
-	"strconv"
-	"strings"
 	"sync"
+
+	"github.com/KimMachineGun/automemlimit/memlimit"
 )
 
 // Heap returns the bytes that the last collection has left, and GOMEMLIMIT, which is 0 if there is none.
@@ -23,13 +22,23 @@ func Heap() (live, bound int64) {
 	return int64(s[0].Value.Uint64()), bound
 }
 
-// Memory returns the bytes of the machine, or of the process's cgroup if that has less, as they were
-// at the first call. It is 0 on other systems than Linux.
-var Memory = sync.OnceValue(func() int64 { return limit(os.DirFS("/")) })
+// Memory returns the bytes of the machine, or of the process's cgroup if that has less. It is 0 if neither is known.
+func Memory() int64 { return cmp.Or(Cgroup(), machine()) }
 
 // Cgroup returns the memory limit of the process's cgroup, such as a container's, as it was at the
 // first call. It is 0 if there is none, or it exceeds the machine's memory.
-var Cgroup = sync.OnceValue(func() int64 { return confined(os.DirFS("/")) })
+var Cgroup = sync.OnceValue(func() int64 {
+	limit, err := memlimit.FromCgroup()
+	if err != nil || limit > uint64(machine()) {
+		return 0
+	}
+	return int64(limit)
+})
+
+var machine = sync.OnceValue(func() int64 {
+	total, _ := memlimit.FromSystem() // 0 if it is not known
+	return int64(total)
+})
 
 // Bound is the limit for Go's collector that Follow sets; 0: none. A tenth of the cgroup's is left
 // for the executable and the kernel.
@@ -40,44 +49,4 @@ func Follow() {
 	if _, set := Heap(); set == 0 && os.Getenv("GOMEMLIMIT") == "" && Bound() > 0 {
 		debug.SetMemoryLimit(Bound())
 	}
-}
-
-func limit(root fs.FS) int64 {
-	group, machine := limits(root)
-	if group == 0 || machine > 0 && machine < group {
-		return machine
-	}
-	return group
-}
-
-// confined accepts a limit that equals the machine's memory: lxcfs shows the one as the other, in kB.
-func confined(root fs.FS) int64 {
-	if group, machine := limits(root); group/1024 <= machine/1024 {
-		return group
-	}
-	return 0
-}
-
-// limits returns the least limit of the cgroups, and the machine's memory; 0: none is known.
-func limits(root fs.FS) (least, machine int64) {
-	read := func(name string) string {
-		text, _ := fs.ReadFile(root, name)
-		return string(text)
-	}
-	take := func(text string, unit int64) {
-		if n, err := strconv.ParseInt(strings.TrimSpace(text), 10, 64); err == nil && (least == 0 || n*unit < least) {
-			least = n * unit
-		}
-	}
-	_, total, _ := strings.Cut(read("proc/meminfo"), "MemTotal:")
-	total, _, _ = strings.Cut(total, "kB")
-	take(total, 1024)
-	machine, least = least, 0
-	take(read("sys/fs/cgroup/memory/memory.limit_in_bytes"), 1) // a container under cgroup v1
-	for line := range strings.Lines(read("proc/self/cgroup")) {
-		for group, ok := strings.CutPrefix(strings.TrimSpace(line), "0::/"); ok; group, ok = path.Dir(group), group != "." {
-			take(read(path.Join("sys/fs/cgroup", group, "memory.max")), 1)
-		}
-	}
-	return least, machine
 }

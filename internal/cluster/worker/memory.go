@@ -1,20 +1,17 @@
 package worker
 
 import (
-	"bytes"
-	"os"
 	"runtime/debug"
 	"runtime/metrics"
-	"strconv"
+
+	"github.com/prometheus/procfs"
 )
 
 // resident returns how many bytes of memory the process has; where the system has no figure, the Go runtime's.
 func resident() int64 {
-	if text, err := os.ReadFile("/proc/self/statm"); err == nil {
-		if fields := bytes.Fields(text); len(fields) > 1 {
-			if pages, err := strconv.ParseInt(string(fields[1]), 10, 64); err == nil {
-				return pages * int64(os.Getpagesize())
-			}
+	if self, err := procfs.Self(); err == nil {
+		if stat, err := self.Stat(); err == nil {
+			return int64(stat.ResidentMemory())
 		}
 	}
 	sample := []metrics.Sample{{Name: "/memory/classes/total:bytes"}}

@@ -125,6 +125,13 @@ func (p *Pod) start(c container, volumes map[string]volume) {
 			args = append(args, path, path, "ro")
 		}
 	}
+	for name, text := range map[string]string{ // by these a program finds memory.max
+		"cgroup":    "0::/\n",
+		"mountinfo": "1 0 0:1 / /sys/fs/cgroup ro - cgroup2 cgroup2 ro\n",
+	} {
+		p.write(root+"/sys/"+name, []byte(text))
+		args = append(args, root+"/sys/"+name, "/proc/1/"+name, "ro")
+	}
 	for path, file := range p.Image.Files {
 		args = append(args, file, path, "ro")
 	}
