@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bytes"
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/hkdf"
@@ -18,6 +17,7 @@ import (
 	"strings"
 
 	"github.com/askback/askback"
+	"github.com/askback/askback/internal/base/atomicfile"
 	"github.com/askback/askback/internal/base/build"
 	"github.com/askback/askback/internal/base/dirsync"
 	"github.com/askback/askback/internal/stored/upgrade"
@@ -59,7 +59,7 @@ func (c keptCopy) write(r record) error {
 	if err != nil {
 		return err
 	}
-	if err := writeWhole(c.path(keptSettings), bytes.NewReader(sealed), 0o600); err != nil {
+	if err := atomicfile.Write(c.path(keptSettings), sealed, 0o600); err != nil {
 		return err
 	}
 	all := filepath.Dir(string(c))
@@ -112,7 +112,11 @@ func (c keptCopy) ensureProgram() error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(writeWhole(c.path(keptProgram), self, 0o700), self.Close())
+	err = atomicfile.Fill(c.path(keptProgram), 0o700, func(file *os.File) error {
+		_, err := io.Copy(file, self)
+		return err
+	})
+	return errors.Join(err, self.Close())
 }
 
 func checkDigest(path, want string) error {
@@ -187,17 +191,4 @@ func newAEAD(secret, salt []byte) (cipher.AEAD, error) {
 		return nil, err
 	}
 	return cipher.NewGCMWithRandomNonce(block)
-}
-
-// writeWhole makes a file that is whole or not there, also after a power cut.
-func writeWhole(path string, from io.Reader, mode os.FileMode) error {
-	file, err := os.OpenFile(path+".tmp", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, mode)
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(file, from)
-	if err = errors.Join(err, file.Sync(), file.Close()); err != nil {
-		return errors.Join(err, os.Remove(file.Name()))
-	}
-	return os.Rename(file.Name(), path)
 }

@@ -233,7 +233,7 @@ func TestBenchScoresFails(t *testing.T) {
 	if _, _, err := compared(t.Context(), append(args, "--html", file)...); err == nil || !strings.Contains(err.Error(), "a file of its own") {
 		t.Errorf("the page in place of the results: %v", err)
 	}
-	if err := os.Mkdir(file+".new", 0o755); err != nil {
+	if err := os.MkdirAll(file+".new/occupied", 0o755); err != nil {
 		t.Fatal(err)
 	}
 	if out, _, err := compared(t.Context(), args...); err == nil || !strings.Contains(err.Error(), file) || !strings.Contains(out, "two hops") {

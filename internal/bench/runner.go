@@ -18,6 +18,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/askback/askback/internal/base/atomicfile"
 	"github.com/askback/askback/internal/base/interrupt"
 	"github.com/askback/askback/internal/bench/rig"
 	"github.com/askback/askback/internal/report"
@@ -154,11 +155,7 @@ func (o output) save() error {
 	if info, err := os.Lstat(o.name); err == nil && !info.Mode().IsRegular() {
 		return os.WriteFile(o.name, data.Bytes(), 0o644)
 	}
-	defer os.Remove(o.name + ".new")
-	if err := os.WriteFile(o.name+".new", data.Bytes(), 0o644); err != nil {
-		return err
-	}
-	return os.Rename(o.name+".new", o.name)
+	return atomicfile.Write(o.name, data.Bytes(), 0o644)
 }
 
 // earlier returns what an earlier run has saved in a file; nothing if there is no such file.

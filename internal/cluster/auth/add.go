@@ -11,6 +11,7 @@ import (
 
 	"github.com/nats-io/nkeys"
 
+	"github.com/askback/askback/internal/base/atomicfile"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/msgid"
@@ -126,14 +127,9 @@ func renew(authority *ca, path string, validity time.Duration) ([]string, error)
 	return []string{filepath.Base(path), filepath.Base(keyPath)}, nil
 }
 
-// replace writes a file beside and gives it the name: a reader sees the old one or the new one.
+// replace writes a file that only its owner can read. A reader sees the old one or the new one.
 func replace(path string, content []byte) error {
-	next := path + ".new"
-	_ = os.Remove(next)
-	if err := writeNew(next, content); err != nil {
-		return err
-	}
-	if err := os.Rename(next, path); err != nil {
+	if err := atomicfile.Write(path, content, 0o600); err != nil {
 		return fmt.Errorf("credentials: %w", err)
 	}
 	return nil

@@ -2,6 +2,7 @@ package supervisor
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/askback/askback/internal/base/atomicfile"
 	"github.com/askback/askback/internal/base/reread"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/artefact"
@@ -73,16 +75,12 @@ func (s *Supervisor) shareAuthority() (pem []byte, path string) {
 	return pem, path
 }
 
-// publish replaces a file by one that all users may read.
+// publish replaces a file by one that all users may read, whatever the umask is.
 func publish(path string, content []byte) error {
-	next := path + ".new"
-	if err := os.WriteFile(next, content, 0o644); err != nil {
-		return err
-	}
-	if err := os.Chmod(next, 0o644); err != nil { // whatever the umask is
-		return err
-	}
-	return os.Rename(next, path)
+	return atomicfile.Fill(path, 0o644, func(file *os.File) error {
+		_, err := file.Write(content)
+		return errors.Join(err, file.Chmod(0o644))
+	})
 }
 
 // openSecrets returns the secrets of a topology. They are kept nowhere.

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/askback/askback/internal/base/dirsync"
+	"github.com/askback/askback/internal/base/atomicfile"
 )
 
 // The places below the directory of a run.
@@ -77,23 +77,7 @@ func unlessMissing(err error) error {
 }
 
 // replaceFile writes a file that is whole or as it was, also after a power cut.
-func replaceFile(path string, data []byte) error {
-	temporary := path + ".new"
-	file, err := os.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = file.Write(data)
-	err = errors.Join(err, file.Sync(), file.Close())
-	if err == nil {
-		err = os.Rename(temporary, path)
-	}
-	if err != nil {
-		_ = os.Remove(temporary) // the next attempt overwrites it
-		return err
-	}
-	return dirsync.Sync(filepath.Dir(path))
-}
+func replaceFile(path string, data []byte) error { return atomicfile.Write(path, data, 0o600) }
 
 func syncFile(path string) error {
 	file, err := os.OpenFile(path, os.O_WRONLY, 0)
