@@ -3,11 +3,11 @@ package topology
 import (
 	"cmp"
 	"fmt"
-	"math"
-	"strconv"
 	"strings"
 	"text/tabwriter"
 	"time"
+
+	"github.com/askback/askback/internal/base/numeral"
 )
 
 // String returns the plan as a table for people:
@@ -97,12 +97,12 @@ func (o *Operator) notes() (notes []string) {
 	note(o.Note != "", o.Note)
 	note(o.Semantics != "", o.Semantics)
 	if o.Disk != nil {
-		notes = append(notes, "on disk, cache "+size(o.Disk.Memory()))
+		notes = append(notes, "on disk, cache "+numeral.Bytes(o.Disk.Memory()))
 	}
 	note(o.LogAhead, "logs ahead")
 	note(o.Standby, "standby")
 	note(o.CPU > 0, fmt.Sprintf("cpu %d %%", o.CPU))
-	note(o.Memory > 0, "memory "+size(o.Memory))
+	note(o.Memory > 0, "memory "+numeral.Bytes(o.Memory))
 	return notes
 }
 
@@ -169,13 +169,4 @@ func count(n int, noun string) string {
 		return "1 " + noun
 	}
 	return fmt.Sprint(n, " ", noun, "s")
-}
-
-// size returns bytes in the largest unit of which they are at least one.
-func size(bytes int64) string {
-	n, units := float64(bytes), []string{"B", "KiB", "MiB", "GiB", "TiB"}
-	for n >= 1024 && len(units) > 1 {
-		n, units = n/1024, units[1:]
-	}
-	return strconv.FormatFloat(math.Round(10*n)/10, 'f', -1, 64) + " " + units[0]
 }

@@ -53,9 +53,6 @@ func TestNames(t *testing.T) {
 		{LocalOrShuffle.String(), "local or shuffle"},
 		{Grouping(9).String(), "grouping 9"},
 		{New("wordcount").Name(), "wordcount"},
-		{size(900), "900 B"},
-		{size(3 << 19), "1.5 MiB"},
-		{size(1 << 62), "4194304 TiB"},
 	} {
 		if test.got != test.want {
 			t.Errorf("%q, want %q", test.got, test.want)

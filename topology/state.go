@@ -3,6 +3,7 @@ package topology
 import (
 	"cmp"
 
+	"github.com/askback/askback/internal/base/numeral"
 	"github.com/askback/askback/internal/keyed"
 	"github.com/askback/askback/state"
 )
@@ -45,7 +46,8 @@ func (c *compiler) checkKeeping(at Error, k keeping) {
 	case (*keyed.Disk)(k.disk).Settings().Open == nil:
 		c.fail(at, "OnDisk has an empty state.Disk: make one with New of package state/disk")
 	case k.disk.Memory() < keyed.LeastMemory:
-		c.fail(at, "OnDisk with %d bytes of memory: take at least %s, such as disk.New(512 << 20)", k.disk.Memory(), size(keyed.LeastMemory))
+		c.fail(at, "OnDisk with %d bytes of memory: take at least %s, such as disk.New(512 << 20)",
+			k.disk.Memory(), numeral.Bytes(keyed.LeastMemory))
 	}
 	const remedy = "choose the strategy backtrack, or leave Standby out"
 	switch s := c.plan.Strategy; {

@@ -50,7 +50,7 @@ func TestRequests(t *testing.T) {
 		}, "count.1 restarts"},
 		{"task-log words 2GiB", func() bool {
 			return standin.Question[cluster.TaskLogRequest](s.Cluster) == cluster.TaskLogRequest{Name: "words", Size: 2 << 30}
-		}, "room for 2048 MiB"},
+		}, "room for 2 GiB"},
 		{"log-level words debug --for 2m", func() bool {
 			return standin.Question[cluster.LevelRequest](s.Cluster) == cluster.LevelRequest{Name: "words", Level: "debug", For: 2 * time.Minute}
 		}, "level debug"},

@@ -116,7 +116,7 @@ func problemText(all []health.Problem) string {
 
 // logText describes how full a task log is.
 func logText(u cluster.LogUse) string {
-	text := "task log: " + size(max(1, u.Bytes))
+	text := "task log: " + numeral.Bytes(u.Bytes)
 	if u.Limit > 0 {
 		text += " of " + size(u.Limit)
 	}

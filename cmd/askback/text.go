@@ -8,6 +8,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/askback/askback/internal/base/numeral"
 	"github.com/askback/askback/internal/base/terminal"
 	"github.com/askback/askback/internal/eventtime"
 )
@@ -57,15 +58,10 @@ func ago(t time.Time) string {
 // span writes a duration as people would.
 func span(d time.Duration) string { return eventtime.Span(d) }
 
-// size writes a number of bytes.
+// size writes a number of bytes, and nothing for none.
 func size(n int64) string {
-	switch {
-	case n <= 0:
+	if n <= 0 {
 		return ""
-	case n < 1<<20:
-		return fmt.Sprintf("%d KiB", (n+1023)>>10)
-	case n < 10<<30:
-		return fmt.Sprintf("%d MiB", n>>20)
 	}
-	return fmt.Sprintf("%d GiB", n>>30)
+	return numeral.Bytes(n)
 }

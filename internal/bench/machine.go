@@ -4,14 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
-	"strconv"
 	"syscall"
 	"time"
 
+	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 
+	"github.com/askback/askback/internal/base/numeral"
 	"github.com/askback/askback/internal/bench/rig"
 )
 
@@ -38,20 +38,14 @@ func (t *trial) freeRoom() room {
 // holds returns an errRoom unless there is room for a need and the reserve.
 func (r room) holds(need room) error {
 	if want := need.memory + reserve.memory; want > r.memory {
-		return fmt.Errorf("%w: it needs about %s of free memory, and there are %s", errRoom, sizeText(float64(want)), sizeText(float64(r.memory)))
+		return fmt.Errorf("%w: it needs about %s of free memory, and there are %s",
+			errRoom, numeral.DecimalBytes(want), numeral.DecimalBytes(r.memory))
 	}
 	if want := need.disk + reserve.disk; want > r.disk {
-		return fmt.Errorf("%w: it needs about %s of free disk, and there are %s; TMPDIR chooses another disk", errRoom, sizeText(float64(want)), sizeText(float64(r.disk)))
+		return fmt.Errorf("%w: it needs about %s of free disk, and there are %s; TMPDIR chooses another disk",
+			errRoom, numeral.DecimalBytes(want), numeral.DecimalBytes(r.disk))
 	}
 	return nil
-}
-
-func sizeText(bytes float64) string {
-	units := []string{"B", "kB", "MB", "GB", "TB"}
-	for bytes >= 999.5 && len(units) > 1 {
-		bytes, units = bytes/1000, units[1:]
-	}
-	return fmt.Sprintf("%.3g %s", bytes, units[0])
 }
 
 // cpuTime returns the CPU time of processes on Linux. It reads their clocks: /proc counts in steps
@@ -70,11 +64,10 @@ func cpuTime(pids []int) (sum time.Duration, err error) {
 // descendants returns the processes that some processes have started, and theirs, on Linux.
 func descendants(pids []int) []int {
 	children := map[int][]int{}
-	statuses, _ := filepath.Glob("/proc/[0-9]*/status")
-	for _, file := range statuses {
-		pid, _ := strconv.Atoi(filepath.Base(filepath.Dir(file)))
-		parent := int(rig.Number(file, "PPid")) // 0 if it has ended
-		children[parent] = append(children[parent], pid)
+	processes, _ := procfs.AllProcs()
+	for _, p := range processes {
+		stat, _ := p.Stat() // zero if it has ended
+		children[stat.PPID] = append(children[stat.PPID], p.PID)
 	}
 	all := slices.Clone(pids)
 	for i := 0; i < len(all); i++ {

@@ -86,7 +86,7 @@ func (r *State) writeChart(w io.Writer) error {
 func (c *chart) grid() {
 	for _, size := range c.x.decades() {
 		c.add(`<path d="M%.1f %dV%d" stroke="#e2e2e2"/>`, c.x.at(size), top, bottom)
-		c.text(c.x.at(size), bottom+20, "middle", sizeText(size))
+		c.text(c.x.at(size), bottom+20, "middle", numeral.DecimalBytes(int64(size)))
 	}
 	for _, ms := range c.y.decades() {
 		c.add(`<path d="M%d %.1fH%d" stroke="#e2e2e2"/>`, left, c.y.at(ms), right)
@@ -104,7 +104,7 @@ func (c *chart) draw(curve curve, legend float64) {
 		path += fmt.Sprintf(" %.1f,%.1f", x, c.y.at(k.Value))
 		c.add(`<path d="M%.1f %.1fh6m-3 0V%.1fm-3 0h6" stroke="%s" opacity="0.6"/>`, x-3, c.y.at(k.Low), c.y.at(k.High), curve.colour)
 		c.add(`<circle cx="%.1f" cy="%.1f" r="3.5" fill="%s"><title>%s, %s: %s</title></circle>`,
-			x, c.y.at(k.Value), curve.colour, curve.label, sizeText(m.bytes()), timeText(k.Value))
+			x, c.y.at(k.Value), curve.colour, curve.label, numeral.DecimalBytes(int64(m.bytes())), timeText(k.Value))
 	}
 	c.add(`<path d="%s" fill="none" stroke="%s" stroke-width="2" stroke-dasharray="%s"/>`, path, curve.colour, cmp.Or(curve.dashes, "none"))
 	c.text(right+53, legend+4, "start", curve.label)

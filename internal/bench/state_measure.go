@@ -11,6 +11,7 @@ import (
 
 	workloads "github.com/askback/askback/bench"
 	"github.com/askback/askback/bench/peers"
+	"github.com/askback/askback/internal/base/numeral"
 	"github.com/askback/askback/internal/base/profile"
 	"github.com/askback/askback/internal/bench/rig"
 	"github.com/askback/askback/internal/report"
@@ -85,7 +86,8 @@ func (t *stateTrial) watchRoom() {
 	for ; free.holds(room{}) == nil; free = t.freeRoom() {
 		t.sleep(100 * time.Millisecond)
 	}
-	t.fail(fmt.Errorf("%w: the job was stopped with %s of memory and %s of disk left", errRoom, sizeText(float64(free.memory)), sizeText(float64(free.disk))))
+	t.fail(fmt.Errorf("%w: the job was stopped with %s of memory and %s of disk left",
+		errRoom, numeral.DecimalBytes(free.memory), numeral.DecimalBytes(free.disk)))
 }
 
 // phase runs a part of a measurement, with profiles if they are wanted.
@@ -114,7 +116,7 @@ func (t *stateTrial) fill(had int) {
 		n, began := min(step, t.m.Keys-had), time.Now()
 		t.offer(inserts(had), int64(n))
 		had += n
-		t.say("filled to %s in %.1f s", sizeText(float64(int64(had)*entrySize)), time.Since(began).Seconds())
+		t.say("filled to %s in %.1f s", numeral.DecimalBytes(int64(had)*entrySize), time.Since(began).Seconds())
 	}
 	t.system.settle()
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/askback/askback/internal/base/numeral"
 	"github.com/askback/askback/internal/bench/rig"
 	"github.com/askback/askback/internal/report"
 )
@@ -154,7 +155,8 @@ func (r *State) print(p *rig.Page) {
 		} else if m.Skipped != "" {
 			took = "skipped: " + m.Skipped
 		}
-		rows = append(rows, []string{m.Series, keysText(m.Keys), sizeText(m.bytes()), count(m.Uniform.PerSecond), count(m.Zipf.PerSecond), count(float64(m.Peak >> 20)), took})
+		rows = append(rows, []string{m.Series, keysText(m.Keys), numeral.DecimalBytes(int64(m.bytes())),
+			count(m.Uniform.PerSecond), count(m.Zipf.PerSecond), count(float64(m.Peak >> 20)), took})
 		commits = append(commits, m.Commit)
 	}
 	p.Table(rows)

@@ -24,13 +24,13 @@ func TestWarnings(t *testing.T) {
 		{limits: limits{heap: 999 * mb, memory: 1000 * mb}},
 		{stored: mb, limits: limits{heap: 999 * mb}},
 		{stored: mb, limits: limits{heap: 390 * mb, memory: 1000 * mb}},
-		{stored: mb, limits: limits{heap: 410 * mb, memory: 1000 * mb}, want: health.Memory, since: 3, text: "410.0 MiB of the 1000.0 MiB"},
+		{stored: mb, limits: limits{heap: 410 * mb, memory: 1000 * mb}, want: health.Memory, since: 3, text: "410 MiB of the 1000 MiB"},
 		{stored: mb, limits: limits{heap: 390 * mb, memory: 1000 * mb}, want: health.Memory, since: 3, text: "OnDisk"},
 		{stored: mb, limits: limits{heap: 600 * mb, memory: 1000 * mb, bounded: true}},
 		{stored: mb, disk: true, limits: limits{heap: 999 * mb, memory: 1000 * mb}},
 		{stored: 100 * mb, limits: limits{logged: 790 * mb, room: 1000 * mb}},
 		{stored: 100 * mb, limits: limits{logged: 810 * mb, room: 1000 * mb, moreRoom: "do this"}, want: health.Room, since: 8, text: "do this"},
-		{stored: 400 * mb, limits: limits{logged: 400 * mb, room: 1000 * mb}, want: health.Room, since: 8, text: "stored 400.0 MiB"},
+		{stored: 400 * mb, limits: limits{logged: 400 * mb, room: 1000 * mb}, want: health.Room, since: 8, text: "stored 400 MiB"},
 		{stored: 400 * mb, limits: limits{logged: 400 * mb, room: 4000 * mb}},
 	} {
 		task := status.Task{Figures: status.Figures{StateStoredBytes: c.stored, StateOnDisk: c.disk}}

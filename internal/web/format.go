@@ -53,21 +53,10 @@ func rateText(r float64) string {
 	return fmt.Sprintf("%.0f/s", r)
 }
 
-// bytesText writes a number of bytes.
+// bytesText writes a number of bytes of any numeric type.
 func bytesText(n any) string {
 	v, _ := strconv.ParseFloat(fmt.Sprint(n), 64)
-	for _, unit := range []struct {
-		size float64
-		name string
-	}{{1 << 30, "GiB"}, {1 << 20, "MiB"}, {1 << 10, "KiB"}} {
-		if v >= 999.5*unit.size { // three digits would need an exponent
-			return fmt.Sprintf("%.0f %s", v/unit.size, unit.name)
-		}
-		if v >= unit.size {
-			return fmt.Sprintf("%.3g %s", v/unit.size, unit.name)
-		}
-	}
-	return fmt.Sprintf("%.0f B", v)
+	return numeral.Bytes(int64(v))
 }
 
 // lagText writes a lag with its unit, which is in the plural or empty.

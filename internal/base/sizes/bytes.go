@@ -5,9 +5,11 @@ import (
 	"math"
 	"strconv"
 	"strings"
+
+	"github.com/dustin/go-humanize"
 )
 
-// Bytes is a number of bytes, written 1000, 64KiB, 512MiB, 2GiB or 1TiB.
+// Bytes is a number of bytes, written 1000, 64KiB, 512MiB, 1.5GiB or 1TiB. MB and GB are powers of 1000.
 type Bytes int64
 
 var suffixes = []string{"TiB", "GiB", "MiB", "KiB"}
@@ -22,19 +24,13 @@ func (b *Bytes) String() string {
 	return strconv.FormatInt(int64(*b), 10)
 }
 
-// Set reads a number.
+// Set reads a number. It refuses a comma, by which "1,5GiB" would be 15 GiB.
 func (b *Bytes) Set(text string) error {
-	unit, number := int64(1), text
-	for i, suffix := range suffixes {
-		if rest, ok := strings.CutSuffix(text, suffix); ok {
-			unit, number = 1<<(10*(len(suffixes)-i)), rest
-		}
-	}
-	n, err := strconv.ParseInt(strings.TrimSpace(number), 10, 64)
-	if err != nil || n < 0 || n > math.MaxInt64/unit {
+	n, err := humanize.ParseBytes(strings.TrimSpace(text))
+	if err != nil || n > math.MaxInt64 || strings.Contains(text, ",") {
 		return fmt.Errorf("%.40q is no number of bytes, such as 1000, 64KiB, 512MiB or 2GiB", text)
 	}
-	*b = Bytes(n * unit)
+	*b = Bytes(n)
 	return nil
 }
 
