@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/schollz/progressbar/v3"
 	"golang.org/x/term"
 
 	"github.com/askback/askback"
@@ -21,12 +20,12 @@ import (
 	"github.com/askback/askback/topology"
 )
 
-// A ui shows the run: a progress bar on the terminal, and a line for each event. With -json the story goes
+// A ui shows the run: a progress line on the terminal, and a line for each event. With -json the story goes
 // to standard error, so that standard output holds nothing but the line of JSON.
 type ui struct {
 	mu      sync.Mutex
 	out     io.Writer
-	bar     *progressbar.ProgressBar // nil unless standard error is a terminal
+	total   int64 // bytes to read; 0 unless the progress line is shown
 	resumed bool
 	wait    *askback.Problem // told, and not over
 }
@@ -43,18 +42,14 @@ func newUI(s *settings, plan *topology.Plan, files int, bytes int64) *ui {
 	u.line("askback", "%s · %s: %d operators, %d tasks, %d channels · %s", where, plan.Name, len(plan.Operators), len(plan.Tasks), len(plan.Channels), s.strategy)
 	u.line("reading", "%s files, %s MB", numeral.Grouped(files), numeral.Grouped(bytes/1e6))
 	if term.IsTerminal(int(os.Stderr.Fd())) {
-		u.bar = progressbar.NewOptions64(max(bytes, 1),
-			progressbar.OptionSetWriter(os.Stderr), progressbar.OptionSetWidth(32), progressbar.OptionShowBytes(true),
-			progressbar.OptionThrottle(50*time.Millisecond), progressbar.OptionClearOnFinish(), progressbar.OptionSetDescription("counting "))
+		u.total = bytes
 	}
 	return u
 }
 
 // line prints one line of the story.
 func (u *ui) line(what, format string, args ...any) {
-	if u.bar != nil {
-		_ = u.bar.Clear()
-	}
+	u.showProgress("")
 	fmt.Fprintf(u.out, "%-9s %s\n", what, fmt.Sprintf(format, args...))
 }
 
@@ -66,10 +61,16 @@ func (u *ui) progress(p askback.Progress) {
 		u.line("resumed", "%d %% were read by an earlier run (%s of %s MB); going on from there", p.Resumed*100/p.Total, numeral.Grouped(p.Resumed/1e6), numeral.Grouped(p.Total/1e6))
 	}
 	u.waiting(&p)
-	if u.bar == nil {
-		return
+	if u.total > 0 {
+		u.showProgress(fmt.Sprintf("counting  %d %%", min(p.Done, u.total)*100/u.total))
 	}
-	_ = u.bar.Set64(min(p.Done, u.bar.GetMax64()))
+}
+
+// showProgress overwrites the progress line, and leaves the cursor at its start.
+func (u *ui) showProgress(text string) {
+	if u.total > 0 {
+		fmt.Fprintf(os.Stderr, "\r%-15s\r", text)
+	}
 }
 
 // waiting prints the first problem that keeps a task from its work, and when all are over. Tasks share the store of their logs, so
@@ -134,9 +135,10 @@ func (u *ui) event(e askback.Event) {
 }
 
 func (u *ui) finish() {
-	if u.bar != nil {
-		_ = u.bar.Finish()
-	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.showProgress("")
+	u.total = 0
 }
 
 // result prints the most frequent words and the verdict.

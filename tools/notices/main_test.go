@@ -6,18 +6,19 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"github.com/askback/askback/internal/testkit/must"
-	"github.com/askback/askback/internal/testkit/suite"
 )
 
 // A module passes with an allowed licence only, and the notice has its text.
 func TestNotice(t *testing.T) {
-	mit, err := os.ReadFile("../../../LICENSE")
-	must.Do(t, err)
+	mit, err := os.ReadFile("../../LICENSE")
+	if err != nil {
+		t.Fatal(err)
+	}
 	of := func(name, text string) []module {
 		dir := t.TempDir()
-		must.Do(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
 		return []module{{Path: "example.com/m", Version: "v1.2.3", Dir: dir}}
 	}
 	text, err := notice(of("LICENSE.md", string(mit)))
@@ -37,9 +38,13 @@ func TestNotice(t *testing.T) {
 
 // cobra imports mousetrap only on Windows, and pflag everywhere.
 func TestLinkedOnAnyTarget(t *testing.T) {
-	suite.System(t)
+	t.Chdir("../..")
+	modules, err := linked("github.com/spf13/cobra")
+	if err != nil {
+		t.Fatal(err)
+	}
 	var got []string
-	for _, m := range must.Get(linked("github.com/spf13/cobra")) {
+	for _, m := range modules {
 		got = append(got, path.Base(m.Path))
 	}
 	if strings.Join(got, " ") != "mousetrap cobra pflag" {

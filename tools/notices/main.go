@@ -1,8 +1,8 @@
 // Notices writes the file NOTICE: each module that is part of our programs or is linked into programs that use our packages, with
 // its version and the text of its licence.
 //
-//	go run ./internal/tools/notices           writes NOTICE
-//	go run ./internal/tools/notices -check    fails if NOTICE is not what would be written
+//	go run -C tools ./notices           writes NOTICE
+//	go run -C tools ./notices -check    fails if NOTICE is not what would be written
 //
 // Both fail for a module whose licence is not found, not recognized, or not one that lets programs under any licence contain it.
 package main
@@ -39,6 +39,9 @@ func main() {
 }
 
 func run(check bool) error {
+	if err := os.Chdir(".."); err != nil { // from the module of the tools to Askback's
+		return err
+	}
 	modules, err := linked("./...")
 	if err != nil {
 		return err
@@ -53,7 +56,7 @@ func run(check bool) error {
 	if have, err := os.ReadFile(file); err != nil {
 		return err
 	} else if !bytes.Equal(have, text) {
-		return errors.New(file + " is out of date: run go run ./internal/tools/notices, and commit it")
+		return errors.New(file + " is out of date: run go run -C tools ./notices, and commit it")
 	}
 	fmt.Printf("    %d modules, licences %s\n", len(modules), strings.Join(allowed, ", "))
 	return nil
@@ -110,7 +113,7 @@ func linkedOn(target, packages string) (modules []module, err error) {
 // notice returns the text of the file. It reports all modules that are not allowed.
 func notice(modules []module) ([]byte, error) {
 	var b bytes.Buffer
-	b.WriteString("Programs made with Askback contain the modules below, each under its own licence. Made by go run ./internal/tools/notices.\n")
+	b.WriteString("Programs made with Askback contain the modules below, each under its own licence. Made by go run -C tools ./notices.\n")
 	var errs []error
 	for _, m := range modules {
 		name, text, err := licence(m)
