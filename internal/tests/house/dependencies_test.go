@@ -18,8 +18,12 @@ func TestDependencies(t *testing.T) {
 	}
 	used := map[string]bool{}
 	for _, f := range goFiles(t) {
+		owner := mod
+		if within(f.dir, "tools") {
+			owner = tools
+		}
 		for _, imported := range f.imports {
-			if m := mod.providing(imported); m != "" {
+			if m := owner.providing(imported); m != "" {
 				used[m] = true
 			}
 		}

@@ -25,7 +25,7 @@ var layers = []struct{ name, prefixes string }{
 	{"ui", "internal/web internal/metrics internal/cluster/daemon"},
 	{"local", "internal/local internal/jobdir . cli faults connect/connecttest"},
 	{"dev", `internal/sim internal/compat internal/testkit internal/tests internal/tools internal/bench
-		internal/report bench cmd examples`},
+		internal/report bench cmd examples tools`},
 }
 
 // upward are the imports that break the order of the layers. Add none.

@@ -17,7 +17,7 @@ import (
 )
 
 // notForPrograms are packages that could be imported and are of no use to a program: its own tests and measurements.
-var notForPrograms = []string{"bench", "cmd", "examples", "internal"}
+var notForPrograms = []string{"bench", "cmd", "examples", "internal", "tools"}
 
 // commandLines are modules that a program must not receive by importing the runtime.
 var commandLines = []string{"github.com/spf13/cobra", "github.com/spf13/pflag", "golang.org/x/term"}

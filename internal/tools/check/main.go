@@ -90,7 +90,7 @@ func steps(quick bool) []step {
 		{name: "vet", args: []string{"go", "vet", "./..."}},
 		{name: "staticcheck", args: tool("staticcheck", "./..."), env: []string{"GOGC=400"}},
 		{name: "portable", slow: true, do: portable},
-		{name: "notice", args: []string{"go", "run", "./internal/tools/notices", "-check"}},
+		{name: "notice", args: []string{"go", "run", "-C", "tools", "./notices", "-check"}},
 		{name: "vuln", slow: true, needs: vulnerabilities, args: tool("govulncheck", "-db", database(), "./...")},
 		{name: "readme", slow: true, args: strings.Fields(quickSuite), env: []string{nightly.FullVariable + "="}},
 		test,
