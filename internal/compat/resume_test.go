@@ -127,6 +127,9 @@ func TestReadsDoNotGoBack(t *testing.T) {
 	var first atomic.Int64
 	e := &scenario.Env{Size: scenario.Size, Pauses: true, Read: func(_ string, n int64) {
 		first.CompareAndSwap(0, n)
+		if n == scenario.Size-1 {
+			<-answered // a job that has ended answers no read
+		}
 		select {
 		case <-answered:
 		case <-time.After(time.Millisecond): // a slow source leaves time for a wrong answer

@@ -94,7 +94,8 @@ func startOutside(t *testing.T, bin, dir string, s scenario.Scenario, pg *pgtest
 		must.Do(t, server.Start())
 		stop = func() { _, _ = server.Process.Kill(), server.Wait() } // both fail once it is dead
 		t.Cleanup(stop)
-		return []string{"-server", regexp.MustCompile(`nats://[\d.:]+`).FindString(must.Get(said.ReadString('\n')))}, stop
+		url := regexp.MustCompile(`nats://[\d.:]+`).FindString(must.Get(said.ReadString('\n')))
+		return []string{"-server", url}, stop
 	case scenario.Postgres:
 		stop = func() { must.Do(t, os.WriteFile(filepath.Join(dir, "tables.sql"), dump(t, pg), 0o644)) }
 		return []string{"-dsn", emptied(t, pg)}, stop

@@ -163,7 +163,8 @@ func readLetters[T any](
 }
 
 func wantLetters(size int64) (want []string) {
-	for file, in := range map[string]input{"json": jsonInput, "nested": nestedInput, "csv": csvInput, "avro": avroInput} {
+	inputs := map[string]input{"json": jsonInput, "nested": nestedInput, "csv": csvInput, "avro": avroInput}
+	for file, in := range inputs {
 		want = append(want, wantTenths(file, size)...)
 		want = append(want, in.wantDead(file, size)...)
 	}

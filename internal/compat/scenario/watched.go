@@ -52,7 +52,9 @@ func buildWatched(e *Env) topology.Topology {
 	})
 	inbox := stream.Process("rising", func() *rising { return new(rising) }, stream.On(slowly, (*rising).take))
 	log := stream.From(t, "log", files.Follow(format.JSON[record](), "app.log")).Drop()
-	pushed := journal.Options{Stream: "pushed", MaxBytes: 1 << 20, MaxAge: century, Window: century, Timeout: time.Minute}
+	pushed := journal.Options{
+		Stream: "pushed", MaxBytes: 1 << 20, MaxAge: century, Window: century, Timeout: time.Minute,
+	}
 	hook := stream.From(t, "hook", journal.Webhook("127.0.0.1:0", format.JSON[int64]()).Conn(e.NATS).Journal(pushed))
 	e.write(
 		e.stamp("file", eventsFrom(e, inbox, "inbox", record.number), eventsFrom(e, log, "log", record.number)),
