@@ -1,7 +1,6 @@
 package savepoint
 
 import (
-	"bytes"
 	"fmt"
 	"strings"
 	"testing"
@@ -20,16 +19,12 @@ func TestLargeStateCannotBeDormant(t *testing.T) {
 	}
 }
 
-// Releases that know no dormant state refuse a step with Stuck.
-func TestDormantStepIsStoredAsStuck(t *testing.T) {
-	m := &Manifest{Steps: []Step{{Name: "gone", Tasks: 1, DormantSince: time.Now()}}}
+// Format 8 stored a reason with each dormant step, so that earlier releases would reject it.
+func TestDormantStepOfFormat8IsNotStuck(t *testing.T) {
+	const reason = "it is dormant, which needs a later release of Askback"
+	m := &Manifest{Steps: []Step{{Name: "gone", Tasks: 1, DormantSince: time.Now(), Stuck: reason}}}
 	var r Reader
-	NewWriter(m, Options{Task: "a.0", Tasks: 1, Put: func(block []byte) {
-		if !bytes.Contains(block, []byte(`"stuck":"it is dormant`)) {
-			t.Errorf("a note without the guard: %q", block)
-		}
-		must.Do(t, r.Add(block))
-	}}).End(m)
+	NewWriter(m, Options{Task: "a.0", Tasks: 1, Put: func(block []byte) { must.Do(t, r.Add(block)) }}).End(m)
 	if s := r.Manifest.Step("gone"); !s.IsDormant() || s.Stuck != "" {
 		t.Errorf("it is read as %+v", s)
 	}

@@ -178,13 +178,13 @@ func history(t *testing.T, s Subject) {
 
 	w, _ = mustOpen(t, s.Log)
 	mustRecord(t, w, "5")
-	mustUpload(t, w, false, "b", "6")
-	restored(t, s.Log, []string{long("a"), "b"}, []string{"4", "5", "6"})
+	mustUpload(t, w, false, long("b"), "6")
+	restored(t, s.Log, []string{long("a"), long("b")}, []string{"4", "5", "6"})
 
 	w, _ = mustOpen(t, s.Log)
 	mustUpload(t, w, false, long("c"), "7")
 	mustRecord(t, w, "8")
-	restored(t, s.Log, []string{long("a"), "b", long("c")}, []string{"7", "8"})
+	restored(t, s.Log, []string{long("a"), long("b"), long("c")}, []string{"7", "8"})
 
 	w, _ = mustOpen(t, s.Log)
 	mustUpload(t, w, true, "")
