@@ -32,9 +32,6 @@ var errHelpAll = errors.New("help with all flags requested")
 // help prints what the program does, its own flags, and the common flags of every program or all of them.
 func (p *Program) help(out io.Writer, all bool) error {
 	ownFlags := p.own()
-	if ownFlags.Lookup(helpAll) != nil {
-		all = true // the program has taken the only other way to see them
-	}
 	var b, own strings.Builder
 	fmt.Fprintf(&b, "Usage:\n  %s\n  %s\n\n", p.usage("[flags]"), p.submitUsage())
 	if p.About != "" {

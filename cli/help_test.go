@@ -46,14 +46,6 @@ func TestHelpAllListsEachFlagOnce(t *testing.T) {
 	})
 }
 
-func TestHelpIsWholeIfProgramHasHelpAll(t *testing.T) {
-	p := Program{Flags: func(f *flag.FlagSet) { f.Bool("help-all", false, "its own") }}
-	help := helpOf(t, p, "--help")
-	if !strings.Contains(help, "\n  --drop-state ") {
-		t.Errorf("no flag shows the advanced flags:\n%s", help)
-	}
-}
-
 func TestFlagsPage(t *testing.T) {
 	const path = "../docs/flags.md"
 	p := Program{Name: "job"}

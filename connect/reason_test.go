@@ -18,20 +18,26 @@ import (
 func TestReplayKeepsTheReasonsOfASource(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "in")
 	must.Do(t, os.WriteFile(path, []byte("a\nb\n"), 0o600))
-	var calls atomic.Int64
-	rejecting := format.Func(func([]byte) (int, error) { return 0, fmt.Errorf("wording %d", calls.Add(1)) }, nil)
-	h := streamtest.New(t)
-	in := stream.From(h.Topology(), "in", files.Watch(rejecting, filepath.Dir(path)))
-	reasons := stream.Map(stream.DeadLetters[[]byte](in), "reason", func(d stream.Dead[[]byte]) string {
-		return filepath.Base(d.Reason)
-	})
-	out := streamtest.Out(h, "out", reasons.Rebalance())
-	h.Settle()
-	sameTexts(t, out.Values(), "in:1: wording 1", "in:2: wording 2")
-	h.Restart()
-	h.Settle()
-	h.Checkpoint()
-	if sameTexts(t, out.Values(), "in:1: wording 1", "in:2: wording 2"); calls.Load() < 4 {
-		t.Errorf("the decoder was called %d times, so nothing was replayed", calls.Load())
+	replays := 0
+	for step, steps := 1, 2; step < steps; step++ {
+		var calls atomic.Int64
+		rejecting := format.Func(func([]byte) (int, error) { return 0, fmt.Errorf("wording %d", calls.Add(1)) }, nil)
+		h := streamtest.New(t)
+		in := stream.From(h.Topology(), "in", files.Read(rejecting, path))
+		reasons := stream.Map(stream.DeadLetters[[]byte](in), "reason", func(d stream.Dead[[]byte]) string {
+			return filepath.Base(d.Reason)
+		})
+		out := streamtest.Out(h, "out", reasons.Rebalance())
+		h.KillAt(step, "in")
+		h.Finish() // it fails if the replay emits other letters
+		steps = max(steps, min(h.Steps(), 100))
+		if got := out.Values(); len(got) != 2 {
+			t.Errorf("killed at step %d: the letters are %q", step, got)
+		} else if got[0] == "in:1: wording 1" && calls.Load() > 2 {
+			replays++
+		}
+	}
+	if replays == 0 {
+		t.Error("no kill made the source repeat a letter")
 	}
 }
