@@ -11,8 +11,6 @@ import (
 	"slices"
 	"strings"
 
-	fast "github.com/goccy/go-json"
-
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/codec"
@@ -23,8 +21,7 @@ import (
 
 // JSON is the format of values as encoding/json reads them, and as it writes them by their address
 // without escapes for HTML. Unlike encoding/json it skips a byte order mark, and refuses a record
-// that is null. And if a record gives one slice field three times, with [] between two other arrays,
-// the elements of the last may keep what those of the first had.
+// that is null.
 //
 // It also reads user_id into a field UserID without a tag, a time with a space for its T, and a bare value into an
 // sql.Null type. An any gets a json.Number for an integer that a float64 would round. A type that is defined as
@@ -153,11 +150,10 @@ func (f jsonOptions) newReader(t reflect.Type) (*jsonReader, error) {
 		twin:     rows.Type != t,
 		doubts:   newJSONDoubts(rows.Type),
 		lost:     reading.LossOf(t, "read from JSON", codec.UnreadInJSON(rows.Type, "")),
-		fast:     jsonAgreed(rows.Type, jsonReading),
 	}
-	if d.fast && len(f.wrappers) == 0 {
+	if !rows.Misreads(nil) { // else each record must be mended
 		root := plainRoot{shape: jsonReading.plain(rows.Type, nil)}
-		d.plain = plainReader{plainRoot: root, strict: f.strict, maxDepth: f.maxDepth}
+		d.plain = plainReader{plainRoot: root, ofStruct: d.doubts.names != nil, strict: f.strict, maxDepth: f.maxDepth}
 		d.plain.strings.Blocks = true // a source only encodes its values
 	}
 	return d, nil
@@ -183,22 +179,16 @@ func newJSONWriter(t reflect.Type) (*jsonWriter, error) {
 	}
 	e.standard = json.NewEncoder(&e.out)
 	e.standard.SetEscapeHTML(false)
-	if jsonAgreed(twin, jsonWriting) {
-		e.fast = fast.NewEncoder(&e.out)
-		e.fast.SetEscapeHTML(false)
-		e.plain.shape = jsonWriting.plain(twin, nil)
-	}
+	e.plain.shape = jsonWriting.plain(twin, nil)
 	return e, nil
 }
 
-// A jsonReader takes from the plain reader and the fast library only their successes. Whatever they refuse,
-// encoding/json reads again: an error is stored with a dead letter, so it must not depend on who found it.
+// A jsonReader takes from the plain reader only its successes. Package encoding/json reads all other records.
 type jsonReader struct {
 	jsonFile
 	of      reflect.Type
 	folders []jsonFolder
 	plain   plainReader
-	fast    bool
 	doubts  jsonDoubts
 	lost    reading.Loss
 	ahead   int  // records that are split off, and not decoded
@@ -242,8 +232,7 @@ func (d *jsonReader) decode(ctx context.Context, record []byte, v any) error {
 			return err
 		}
 	}
-	if into := reflect.ValueOf(v); d.plain.read(record, into) {
-		d.doubts.checkPlain(ctx, record, into.Elem(), d.ended && d.ahead == 0)
+	if len(d.wrappers) == 0 && d.readPlain(ctx, record, v) {
 		return nil
 	}
 	text := record
@@ -271,11 +260,14 @@ func (d *jsonReader) decode(ctx context.Context, record []byte, v any) error {
 				return fmt.Errorf("field %s: %w", strings.Join(d.wrappers, "."), err)
 			}
 		}
+		if d.readPlain(ctx, text, v) {
+			return nil
+		}
 	}
 	if d.lenient && d.rows.Misreads(text) {
 		text = d.rows.Mend(text)
 	}
-	err := d.byLibraries(text, v)
+	err := d.standard(text, v)
 	if err != nil && d.lenient {
 		text, err = d.again(text, v, err)
 	}
@@ -305,14 +297,14 @@ func (d *jsonReader) begin(ctx context.Context) {
 	}
 }
 
-func (d *jsonReader) byLibraries(text []byte, v any) error {
-	if d.fast {
-		if d.quickly(text, v) {
-			return nil
-		}
-		reflect.ValueOf(v).Elem().SetZero()
+// readPlain reports whether the plain reader has decoded a text.
+func (d *jsonReader) readPlain(ctx context.Context, text []byte, v any) bool {
+	into := reflect.ValueOf(v)
+	if !d.plain.read(text, into) {
+		return false
 	}
-	return d.standard(text, v)
+	d.doubts.checkPlain(ctx, text, into.Elem(), d.ended && d.ahead == 0)
+	return true
 }
 
 // again decodes a text that was refused with an error, if it can be mended. It returns the text that counts.
@@ -322,7 +314,7 @@ func (d *jsonReader) again(text []byte, v any, refusal error) ([]byte, error) {
 		return text, refusal
 	}
 	reflect.ValueOf(v).Elem().SetZero()
-	return mended, d.byLibraries(mended, v)
+	return mended, d.standard(mended, v)
 }
 
 // exactly decodes a text again whose long integers were rounded. It warns, since the program may expect only float64.
@@ -340,16 +332,6 @@ func (d *jsonReader) exactly(ctx context.Context, text []byte, v reflect.Value) 
 // jsonAs returns a pointer as one to a type with the same memory.
 func jsonAs(v any, t reflect.Type) any {
 	return reflect.NewAt(t, reflect.ValueOf(v).UnsafePointer()).Interface()
-}
-
-// quickly reports whether the fast library has decoded the text.
-func (d *jsonReader) quickly(text []byte, v any) bool {
-	if !d.strict {
-		return fast.Unmarshal(text, v) == nil
-	}
-	stream := fast.NewDecoder(bytes.NewReader(text))
-	stream.DisallowUnknownFields()
-	return stream.Decode(v) == nil && jsonSpace(text, int(stream.InputOffset())) == len(text)
 }
 
 func (d *jsonReader) standard(text []byte, v any) error {
@@ -379,12 +361,11 @@ type jsonWriter struct {
 	twin     reflect.Type // as which values are written; nil if that is their own type
 	out      bytes.Buffer
 	standard *json.Encoder
-	fast     *fast.Encoder // nil for a type that is left to encoding/json
 }
 
 func (e *jsonWriter) append(dst []byte, v any) (_ []byte, plain bool, err error) {
 	if e.plain.tries() {
-		if out := e.plain.shape.write(dst, reflect.ValueOf(v).UnsafePointer()); e.plain.took(out != nil) {
+		if out := e.plain.shape.write(dst, reflect.ValueOf(v).UnsafePointer(), 0); e.plain.took(out != nil) {
 			return out, true, nil
 		}
 	}
@@ -392,9 +373,7 @@ func (e *jsonWriter) append(dst []byte, v any) (_ []byte, plain bool, err error)
 		v = jsonAs(v, e.twin)
 	}
 	e.out = *bytes.NewBuffer(dst)
-	if e.fast == nil || e.fast.Encode(v) != nil { // after an error it has written nothing
-		err = e.standard.Encode(v)
-	}
+	err = e.standard.Encode(v)
 	out := e.out.Bytes()
 	e.out = bytes.Buffer{}
 	if err != nil {

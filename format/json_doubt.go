@@ -89,7 +89,7 @@ func (d *jsonDoubts) check(ctx context.Context, text []byte, v reflect.Value, la
 	}
 }
 
-// checkPlain is check for a text that a plainReader has taken. That has a match, is Unicode, and fills no any.
+// checkPlain is check for a text that a plainReader has taken. That has a match, is Unicode, and has no rounded number.
 func (d *jsonDoubts) checkPlain(ctx context.Context, text []byte, v reflect.Value, last bool) {
 	if d.records&(d.records+1) == 0 || d.spelling != nil {
 		d.check(ctx, text, v, last)

@@ -3,14 +3,13 @@ package format
 import (
 	"bytes"
 	"context"
+	"database/sql"
 	"encoding/json"
 	"errors"
 	"math/rand/v2"
 	"net"
 	"net/netip"
 	"reflect"
-	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -43,10 +42,18 @@ type (
 		K [][]string
 		S map[uint][2]byte
 	}
+	jsonMaps struct {
+		A []jsonMaps                     `json:"a,omitzero"`
+		B *jsonMaps                      `json:"b,omitempty"`
+		C map[string]jsonScalars         `json:"c"`
+		D map[jsonName]string            `json:"d,omitempty"`
+		E map[string]*float64            `json:"e"`
+		F map[string]map[string][]string `json:"f,omitzero"`
+	}
 	jsonMethods struct {
 		A time.Time       `json:"a,omitzero"`
 		B *time.Time      `json:"b"`
-		C json.Number     `json:"c,omitempty"`
+		C jsonLevel       `json:"c,omitempty"`
 		D json.RawMessage `json:"d,omitempty"`
 		E jsonLevel       `json:"e"`
 		F netip.Addr      `json:"f"`
@@ -55,7 +62,7 @@ type (
 	}
 	jsonEmbeds struct {
 		jsonScalars
-		L1, L2, L3, L4, L5, L6, L7, L8, L9  int // the library matches the names of large structs apart
+		L1, L2, L3, L4, L5, L6, L7, L8, L9  int
 		AVeryLongNameOfAFieldOfSeveralWords any
 	}
 	jsonCorners struct {
@@ -233,7 +240,10 @@ func jsonRandom(r *rand.Rand, depth int) string {
 
 func jsonComparisons(t testing.TB) []func(*testing.T, []byte) {
 	return []func(*testing.T, []byte){
-		jsonCompare[jsonScalars](t, true), jsonCompare[jsonNested](t, true), jsonCompare[jsonMethods](t, true),
+		jsonCompare[jsonScalars](t, true), jsonCompare[jsonNested](t, false), jsonCompare[jsonMethods](t, true),
+		jsonCompare[jsonMaps](t, true), jsonCompare[map[string]string](t, true),
+		jsonCompare[map[string]*jsonMethods](t, true), jsonCompare[struct{ C json.Number }](t, false),
+		jsonCompare[struct{ A sql.Null[JSONBase] }](t, false),
 		jsonCompare[*jsonEmbeds](t, true), jsonCompare[map[string]any](t, true), jsonCompare[any](t, true),
 		jsonCompare[jsonPlain](t, true), jsonCompare[*jsonPlainPart](t, true),
 		jsonCompare[[]float32](t, false), jsonCompare[struct{ E []byte }](t, false),
@@ -243,13 +253,13 @@ func jsonComparisons(t testing.TB) []func(*testing.T, []byte) {
 	}
 }
 
-// jsonCompare returns the comparison for a type, which the fast library is to decode or not.
-func jsonCompare[T any](t testing.TB, fast bool) func(*testing.T, []byte) {
+// jsonCompare returns the comparison for a type, which is plain for reading or not.
+func jsonCompare[T any](t testing.TB, plain bool) func(*testing.T, []byte) {
 	ctx := context.Background()
 	lax, strict := jsonDecoderOf[T](t, JSONMaxDepth(10_000)), jsonDecoderOf[T](t, JSONMaxDepth(10_000), JSONKnownFields())
 	writer, err := newJSONWriter(reflect.TypeFor[T]())
-	if err != nil || lax.core.fast != fast {
-		t.Fatalf("%T: fast is %v, error %v", lax, lax.core.fast, err)
+	if err != nil || (lax.core.plain.shape != nil) != plain {
+		t.Fatalf("%T: plain is not %v, error %v", lax, plain, err)
 	}
 	encoder := &jsonEncoder[T]{write: writer.append}
 	return func(t *testing.T, record []byte) {
@@ -271,7 +281,7 @@ func jsonCompare[T any](t testing.TB, fast bool) func(*testing.T, []byte) {
 			d.core.plain.debt = 0 // so that it tries each
 			err := d.Decode(ctx, scratch, &got)
 			clear(scratch) // the value must not refer to it
-			if good != (err == nil) || good && !reflect.DeepEqual(got, want) && !jsonRefills(text) {
+			if good != (err == nil) || good && !reflect.DeepEqual(got, want) {
 				t.Errorf("%q as %T, strict %v:\n got %+v, %v\nwant %+v, valid: %v", record, got, d.core.strict, got, err, want, good)
 			}
 			if !good {
@@ -290,36 +300,6 @@ func jsonCompare[T any](t testing.TB, fast bool) func(*testing.T, []byte) {
 		var v T
 		if !json.Valid(text) && strict.Decode(ctx, record, &v) == nil {
 			t.Errorf("%q is accepted as %T with JSONKnownFields", record, v)
-		}
-	}
-}
-
-var jsonEmptyBetween = regexp.MustCompile(`(?s)\[.*\[\s*\].*\[`)
-
-// jsonRefills reports whether a valid text may fill a slice, empty it and fill it again, which JSON's comment excepts: it has
-// an empty array between others, and a name three times.
-func jsonRefills(text []byte) bool {
-	if !jsonEmptyBetween.Match(text) {
-		return false
-	}
-	var once, twice []string
-	tokens := json.NewDecoder(bytes.NewReader(text))
-	tokens.UseNumber()
-	for {
-		token, err := tokens.Token()
-		if err != nil {
-			return false
-		}
-		name, is := token.(string)
-		same := func(other string) bool { return strings.EqualFold(name, other) }
-		switch {
-		case !is:
-		case slices.ContainsFunc(twice, same):
-			return true
-		case slices.ContainsFunc(once, same):
-			twice = append(twice, name)
-		default:
-			once = append(once, name)
 		}
 	}
 }

@@ -13,13 +13,13 @@ import (
 	"github.com/askback/askback/internal/row"
 )
 
-// Most records are plain: structs, slices and pointers of strings without escapes, numbers, booleans
-// and times. We read and write these ourselves, in less than half of the fast library's time. At
-// anything else the whole record goes to the libraries, so this code makes no error and no choice.
+// Most records are plain: they are made of structs, slices, pointers and maps by string, with strings, numbers,
+// booleans, times and types that convert themselves. We read and write these ourselves, several times as fast as
+// encoding/json. At anything else the whole record goes to that package, so this code makes no error and no choice.
 
 // A plainShape is a plain type, in one decoder or encoder.
 type plainShape struct {
-	kind   reflect.Kind // plainTime for a time
+	kind   reflect.Kind // or one of the plain… constants
 	typ    reflect.Type
 	size   uintptr
 	elem   *plainShape
@@ -32,13 +32,19 @@ type plainShape struct {
 	midnight int64                    // Unix seconds
 }
 
-const plainTime = reflect.Invalid
+// The kinds of shapes that package reflect does not have.
+const (
+	plainTime   = reflect.UnsafePointer + 1 + iota
+	plainMethod // it has UnmarshalJSON, or MarshalJSON
+	plainText   // it has UnmarshalText, or MarshalText
+)
 
 type plainField struct {
 	*plainShape
 	head      string // "name":
 	offset    uintptr
 	omitEmpty bool
+	omitZero  bool
 
 	// A head of up to 8 bytes, in the high ones of a word, and how many bits are left.
 	word  uint64
@@ -51,20 +57,36 @@ type plainSlice struct {
 	len, cap int
 }
 
-// plain returns the shape of a type that is jsonAgreed; nil if it is not plain. Outer are those around it.
-func (w jsonWay) plain(t reflect.Type, outer []reflect.Type) *plainShape {
+// plain returns the shape of a type; nil if it is not plain. Outer are the shapes around it.
+func (w jsonWay) plain(t reflect.Type, outer []*plainShape) *plainShape {
+	if i := slices.IndexFunc(outer, func(s *plainShape) bool { return s.typ == t }); i >= 0 {
+		return outer[i]
+	}
 	s := &plainShape{kind: t.Kind(), typ: t, size: t.Size()}
+	outer = append(outer, s)
+	method := w.method(t)
 	switch {
 	case t == reflect.TypeOf(time.Time{}):
 		s.kind = plainTime
-	case w.method(t) != "" || t == reflect.TypeOf(json.Number("")) || slices.Contains(outer, t):
+	case t == reflect.TypeOf(json.Number("")), hasMethod(t, "MarshalJSONTo"), hasMethod(t, "UnmarshalJSONFrom"):
 		return nil
-	case s.kind == reflect.Pointer, s.kind == reflect.Slice && t.Elem().Kind() != reflect.Uint8:
-		if s.elem = w.plain(t.Elem(), append(outer, t)); s.elem == nil {
+	case method != "" && t.Name() == "": // encoding/json calls only some of the methods that such a struct inherits
+		return nil
+	case strings.HasSuffix(method, "JSON"):
+		s.kind = plainMethod
+	case method != "":
+		s.kind = plainText
+	case s.kind == reflect.Pointer, s.kind == reflect.Slice, s.kind == reflect.Map:
+		s.elem = w.plain(t.Elem(), outer)
+		if s.elem == nil || !w.holdsPlainly(t) {
+			return nil
+		}
+	case s.kind == reflect.Interface:
+		if w == jsonWriting || t.NumMethod() > 0 {
 			return nil
 		}
 	case s.kind == reflect.Struct:
-		if !w.addFields(s, t, append(outer, t)) || len(s.fields) > 64 {
+		if !w.addFields(s, t, outer) || len(s.fields) > 64 {
 			return nil
 		}
 	case reflect.Int <= s.kind && s.kind <= reflect.Int64:
@@ -77,16 +99,41 @@ func (w jsonWay) plain(t reflect.Type, outer []reflect.Type) *plainShape {
 	return s
 }
 
-// addFields adds those of a struct, and reports whether all are plain. It embeds no pointer, since it is jsonAgreed.
-func (w jsonWay) addFields(s *plainShape, t reflect.Type, outer []reflect.Type) bool {
+func hasMethod(t reflect.Type, name string) bool {
+	_, has := reflect.PointerTo(t).MethodByName(name)
+	return has
+}
+
+// holdsPlainly reports whether a pointer, slice or map is plain if its element is.
+func (w jsonWay) holdsPlainly(t reflect.Type) bool {
+	switch elem := t.Elem().Kind(); t.Kind() {
+	case reflect.Pointer:
+		return t.Name() == "" && elem != reflect.Pointer && elem != reflect.Interface
+	case reflect.Slice:
+		return elem != reflect.Uint8
+	}
+	return t.Key().Kind() == reflect.String && w.method(t.Key()) == "" && (w == jsonReading || jsonKeepsAddress(t.Elem()))
+}
+
+// addFields adds those of a struct, and reports whether all are plain.
+func (w jsonWay) addFields(s *plainShape, t reflect.Type, outer []*plainShape) bool {
+	names, usual := jsonNames(t, nil)
+	slices.Sort(names)
+	if !usual || len(slices.Compact(names)) != len(names) {
+		return false
+	}
 	for _, m := range row.JSONMembers(t) {
 		_, options, _ := strings.Cut(m.Tag.Get("json"), ",")
 		of := w.plain(m.Type, outer)
-		if of == nil || m.Anonymous || w == jsonWriting && strings.Contains(options, "omitzero") {
+		if of == nil || m.Anonymous {
 			return false
 		}
 		field := plainField{plainShape: of, head: `"` + m.Key + `":`, offset: m.Offset}
 		field.omitEmpty = strings.Contains(options, "omitempty")
+		field.omitZero = w == jsonWriting && strings.Contains(options, "omitzero")
+		if field.omitZero && of.kind != plainTime && hasMethod(jsonPointee(m.Type), "IsZero") {
+			return false
+		}
 		var word [8]byte
 		field.spare = uint8(64 - 8*copy(word[:], field.head))
 		field.word = binary.LittleEndian.Uint64(word[:]) << field.spare

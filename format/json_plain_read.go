@@ -1,7 +1,9 @@
 package format
 
 import (
+	"encoding"
 	"encoding/binary"
+	"encoding/json"
 	"math"
 	"reflect"
 	"slices"
@@ -19,22 +21,24 @@ import (
 // begins, and return where it ends; 0 if it is not plain. A value without a shape is only checked.
 type plainReader struct {
 	plainRoot
+	ofStruct bool // records are structs, or pointers to one
 	strict   bool
 	lenient  bool // it takes aliases, and times with a space
 	maxDepth int
 	strings  codec.Strings
 
-	text    []byte
-	depth   int
-	matched bool // a field
+	text      []byte
+	depth     int
+	matched   bool   // a field, or the record is no struct
+	unescaped []byte // the last string that had escapes
 }
 
 // read reports whether it has read a record. If not, the value is zero again.
 func (d *plainReader) read(text []byte, into reflect.Value) bool {
-	if len(text) == 0 || text[0] != '{' || !d.tries() {
+	if len(text) == 0 || text[0] != '{' && text[0] != '[' || !d.tries() {
 		return false
 	}
-	d.text, d.depth, d.matched = text, 0, false
+	d.text, d.depth, d.matched = text, 0, !d.ofStruct
 	into.Elem().SetZero() // a caller that has not would get slices beyond their memory
 	end := d.value(0, d.shape, into.UnsafePointer())
 	if d.text = nil; d.took(end > 0 && d.matched && jsonSpace(text, end) == len(text)) {
@@ -61,27 +65,39 @@ func (d *plainReader) has(i int, word string) bool {
 func (d *plainReader) value(i int, s *plainShape, p unsafe.Pointer) int {
 	c, i := d.next(i)
 	switch {
+	case c == '"' && s != nil && s.kind == reflect.String:
+		return d.string(i, (*string)(p))
+	case s != nil && s.kind == plainMethod: // it gets null too
+		return d.byMethod(i, s, p)
 	case c == 'n' && d.has(i, "null"):
 		return i + 4
 	case s != nil && s.kind == reflect.Pointer:
 		to := reflect.New(s.elem.typ).UnsafePointer()
 		*(*unsafe.Pointer)(p) = to
 		return d.value(i, s.elem, to)
-	case c == '"' && s != nil && s.kind == reflect.String:
-		return d.string(i, (*string)(p))
-	case c == '"':
+	case s != nil && s.kind == reflect.Interface:
+		*(*any)(p), i = d.any(i)
+		return i
+	case c == '"' && s != nil && s.kind == plainTime:
 		text, end := d.quoted(i)
-		if s != nil && end > 0 && (s.kind != plainTime || !s.readTime(text, (*time.Time)(p)) && !d.spacedTime(text, p)) {
+		if end > 0 && !s.readTime(text, (*time.Time)(p)) && !d.spacedTime(text, p) {
 			return 0
 		}
 		return end
-	case c == '{' && (s == nil || s.kind == reflect.Struct), c == '[' && (s == nil || s.kind == reflect.Slice):
-		if d.depth++; d.depth > d.maxDepth {
+	case c == '"':
+		return d.byTextMethod(i, s, p)
+	case c == '{' && (s == nil || s.kind == reflect.Struct || s.kind == reflect.Map),
+		c == '[' && (s == nil || s.kind == reflect.Slice):
+		d.depth++
+		switch {
+		case d.depth > d.maxDepth:
 			return 0
-		} else if c == '{' {
-			i = d.object(i+1, s, p)
-		} else {
+		case c == '[':
 			i = d.array(i+1, s, (*plainSlice)(p))
+		case s != nil && s.kind == reflect.Map:
+			i = d.entries(i+1, s, p)
+		default:
+			i = d.object(i+1, s, p)
 		}
 		d.depth--
 		return i
@@ -97,25 +113,6 @@ func (d *plainReader) value(i int, s *plainShape, p unsafe.Pointer) int {
 		return i + 4
 	}
 	return 0
-}
-
-func (d *plainReader) quoted(i int) (text []byte, end int) {
-	end, wide := plainRun(d.text, i+1)
-	if text = d.text[i+1 : end]; end == len(d.text) || d.text[end] != '"' || wide && !utf8.Valid(text) {
-		return nil, 0
-	}
-	return text, end + 1
-}
-
-// string repeats quoted: a call less where it counts.
-func (d *plainReader) string(i int, to *string) int {
-	text := d.text
-	end, wide := plainRun(text, i+1)
-	if end == len(text) || text[end] != '"' || wide && !utf8.Valid(text[i+1:end]) {
-		return 0
-	}
-	*to = d.strings.Of(text[i+1 : end])
-	return end + 1
 }
 
 // begins reports whether a text has the field's head at i.
@@ -219,6 +216,27 @@ func (d *plainReader) array(i int, s *plainShape, to *plainSlice) int {
 	return i + 1
 }
 
+// byMethod gives the text of a value to its UnmarshalJSON.
+func (d *plainReader) byMethod(i int, s *plainShape, p unsafe.Pointer) int {
+	end := d.value(i, nil, nil)
+	if end == 0 || reflect.NewAt(s.typ, p).Interface().(json.Unmarshaler).UnmarshalJSON(d.text[i:end:end]) != nil {
+		return 0
+	}
+	return end
+}
+
+// byTextMethod gives a string to the UnmarshalText of its value.
+func (d *plainReader) byTextMethod(i int, s *plainShape, p unsafe.Pointer) int {
+	text, end := d.unquote(i)
+	if s == nil || end == 0 {
+		return end
+	}
+	if s.kind != plainText || reflect.NewAt(s.typ, p).Interface().(encoding.TextUnmarshaler).UnmarshalText(text) != nil {
+		return 0
+	}
+	return end
+}
+
 // plainDigits returns the number of the digits from i on, which may have overflowed, and where they end.
 func plainDigits(text []byte, i int) (n uint64, end int) {
 	for ; i < len(text) && text[i]-'0' < 10; i++ {
@@ -255,7 +273,15 @@ func (d *plainReader) number(from int, s *plainShape, p unsafe.Pointer) int {
 		}
 		return end
 	}
-	if first = end + 1; d.has(end, ".") { // the caller refuses an exponent
+	if first = end + 1; d.has(end, ".") {
+		if _, end = plainDigits(text, first); end == first {
+			return 0
+		}
+	}
+	if first = end + 1; d.has(end, "e") || d.has(end, "E") {
+		if d.has(first, "-") || d.has(first, "+") {
+			first++
+		}
 		if _, end = plainDigits(text, first); end == first {
 			return 0
 		}

@@ -9,13 +9,13 @@ import (
 	"time"
 )
 
-// The comparisons with encoding/json would also pass if the libraries got each record.
+// The comparisons with encoding/json would also pass if encoding/json got each record.
 func TestPlainRecordsNeedNoLibrary(t *testing.T) {
 	for record, plain := range map[string]bool{
 		`{"a":[{"a":"Zoë","b":-7,"c":0.25,"d":true,"f":1772600767000000000},{}],"c":"2026-03-04T05:06:07.25Z","d":["x","y","z"]}`: true,
 		` {"d":[]}`: false, `{ "D" : [ ] , "other" : {"x":[1.5,null,"y",false]}, "k":65535 } `: true,
 		`{"e":["2026-03-04T05:06:07+02:00",null],"f":[[1],[],null],"b":null}`: true,
-		`{"d":["a\n"]}`: false, `{"k":65536}`: false, `{"k":1,"k":2}`: false, `{"other":1}`: false, `{"s":[1e3]}`: false,
+		`{"d":["a\n\u00e9\ud83d\ude00"]}`:                                     true, `{"d":["\ud83d"]}`: false, `{"k":65536}`: false, `{"k":1,"k":2}`: false, `{"other":1}`: false, `{"s":[1e3]}`: true,
 	} {
 		var v jsonPlain
 		if got := jsonDecoderOf[jsonPlain](t).core.plain.read([]byte(record), reflect.ValueOf(&v)); got != plain {
@@ -24,7 +24,7 @@ func TestPlainRecordsNeedNoLibrary(t *testing.T) {
 		if !plain && !reflect.ValueOf(v).IsZero() {
 			t.Errorf("%s has left %+v", record, v)
 		}
-		if jsonWriting.plain(reflect.TypeOf(v), nil).write(nil, reflect.ValueOf(&v).UnsafePointer()) == nil {
+		if jsonWriting.plain(reflect.TypeOf(v), nil).write(nil, reflect.ValueOf(&v).UnsafePointer(), 0) == nil {
 			t.Errorf("%+v is not written as plain", v)
 		}
 	}
@@ -87,5 +87,23 @@ func TestPlainReaderKeepsNothingOfAUsedValue(t *testing.T) {
 	v := record{true, []int64{1, 2, 3}}
 	if err := jsonDecoderOf[record](t).Decode(t.Context(), []byte(`{"B":false,"L":[]}`), &v); err != nil || v.B || len(v.L) > 0 {
 		t.Errorf("got %+v, %v", v, err)
+	}
+}
+
+func TestNestedRecordsArePlain(t *testing.T) {
+	const record = `{"b":{"a":[{"d":{"k\n":"\"v\""}}]},"c":{"x":{"a":"y"},"w":{}},"e":{"n":1e-3,"o":null},"f":{}}`
+	var typed jsonMaps
+	var untyped map[string]any
+	if !jsonDecoderOf[jsonMaps](t).core.plain.read([]byte(record), reflect.ValueOf(&typed)) ||
+		!jsonDecoderOf[map[string]any](t).core.plain.read([]byte(record), reflect.ValueOf(&untyped)) {
+		t.Fatalf("it is not read as plain: %v, %v", typed, untyped)
+	}
+	shape := jsonWriting.plain(reflect.TypeOf(typed), nil)
+	if shape.write(nil, reflect.ValueOf(&typed).UnsafePointer(), 0) == nil {
+		t.Errorf("%v is not written as plain", typed)
+	}
+	typed.B = &typed
+	if shape.write(nil, reflect.ValueOf(&typed).UnsafePointer(), 0) != nil {
+		t.Error("a cycle is written")
 	}
 }

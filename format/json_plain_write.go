@@ -1,25 +1,36 @@
 package format
 
 import (
+	"bytes"
+	"encoding"
+	"encoding/json"
 	"math"
 	"reflect"
 	"strconv"
-	"strings"
 	"time"
-	"unicode/utf8"
 	"unsafe"
 )
 
-// write appends the value at p. It returns nil if that is not plain.
-func (s *plainShape) write(dst []byte, p unsafe.Pointer) []byte {
+// plainMaxDepth bounds how many pointers, slices and maps lead to a plain value. Package encoding/json reports a cycle.
+const plainMaxDepth = 100
+
+// write appends the value at p, to which depth pointers, slices and maps have led. It returns nil if that is not plain.
+func (s *plainShape) write(dst []byte, p unsafe.Pointer, depth int) []byte {
 	switch s.kind {
 	case reflect.String:
 		text := *(*string)(p)
-		end, wide := plainRun(unsafe.Slice(unsafe.StringData(text), len(text)), 0)
-		if end < len(text) || wide && (!utf8.ValidString(text) || strings.Contains(text, "\u2028") || strings.Contains(text, "\u2029")) {
-			return nil
+		if end, wide := plainRun(unsafe.Slice(unsafe.StringData(text), len(text)), 0); end < len(text) || wide {
+			return plainQuote(dst, text)
 		}
 		return append(append(append(dst, '"'), text...), '"')
+	case plainMethod:
+		return plainCompact(dst, reflect.NewAt(s.typ, p).Interface().(json.Marshaler))
+	case plainText:
+		text, err := reflect.NewAt(s.typ, p).Interface().(encoding.TextMarshaler).MarshalText()
+		if err != nil {
+			return nil
+		}
+		return plainQuote(dst, unsafe.String(unsafe.SliceData(text), len(text)))
 	case reflect.Int:
 		spare := 64 - 8*s.size
 		return strconv.AppendInt(dst, int64(s.bits(p)<<spare)>>spare, 10)
@@ -37,33 +48,61 @@ func (s *plainShape) write(dst []byte, p unsafe.Pointer) []byte {
 	case reflect.Struct:
 		before := byte('{')
 		for i := range s.fields {
-			if f := &s.fields[i]; !f.omitEmpty || !f.empty(unsafe.Add(p, f.offset)) {
-				if dst, before = f.write(append(append(dst, before), f.head...), unsafe.Add(p, f.offset)), ','; dst == nil {
-					return nil
-				}
+			f := &s.fields[i]
+			at := unsafe.Add(p, f.offset)
+			if f.omitEmpty && f.empty(at) || f.omitZero && f.zero(at) {
+				continue
 			}
+			if dst = f.write(append(append(dst, before), f.head...), at, depth); dst == nil {
+				return nil
+			}
+			before = ','
 		}
 		if before == '{' {
 			dst = append(dst, before)
 		}
 		return append(dst, '}')
 	}
-	data := *(*unsafe.Pointer)(p) // of a pointer or a slice
-	if data == nil {
+	data := *(*unsafe.Pointer)(p) // of a pointer, a map or a slice
+	depth++
+	switch {
+	case data == nil:
 		return append(dst, "null"...)
-	} else if s.kind == reflect.Pointer {
-		return s.elem.write(dst, data)
+	case depth > plainMaxDepth:
+		return nil
+	case s.kind == reflect.Pointer:
+		return s.elem.write(dst, data, depth)
+	case s.kind == reflect.Map:
+		return s.writeEntries(dst, p, depth)
 	}
 	dst = append(dst, '[')
 	for i := range (*plainSlice)(p).len {
 		if i > 0 {
 			dst = append(dst, ',')
 		}
-		if dst = s.elem.write(dst, unsafe.Add(data, uintptr(i)*s.elem.size)); dst == nil {
+		if dst = s.elem.write(dst, unsafe.Add(data, uintptr(i)*s.elem.size), depth); dst == nil {
 			return nil
 		}
 	}
 	return append(dst, ']')
+}
+
+// plainCompact appends the result of MarshalJSON without spaces. One that may have lost invalid bytes is not plain.
+func plainCompact(dst []byte, v json.Marshaler) []byte {
+	text, err := v.MarshalJSON()
+	out := bytes.NewBuffer(dst)
+	if err != nil || bytes.Contains(text, []byte(`\ufffd`)) || json.Compact(out, text) != nil {
+		return nil
+	}
+	return out.Bytes()
+}
+
+// zero reports whether omitzero leaves a value out.
+func (s *plainShape) zero(p unsafe.Pointer) bool {
+	if s.kind == plainTime {
+		return (*time.Time)(p).IsZero()
+	}
+	return reflect.NewAt(s.typ, p).Elem().IsZero()
 }
 
 // bits returns those of an integer or a boolean.
@@ -81,9 +120,13 @@ func (s *plainShape) bits(p unsafe.Pointer) uint64 {
 
 // empty reports whether omitempty leaves a value out.
 func (s *plainShape) empty(p unsafe.Pointer) bool {
-	switch s.kind {
-	case reflect.Struct, plainTime:
+	switch s.typ.Kind() {
+	case reflect.Struct:
 		return false
+	case reflect.Map, reflect.Array:
+		return reflect.NewAt(s.typ, p).Elem().Len() == 0
+	case reflect.Float32:
+		return *(*float32)(p) == 0
 	case reflect.String:
 		return *(*string)(p) == ""
 	case reflect.Slice:

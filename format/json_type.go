@@ -148,50 +148,6 @@ func jsonPlainKey(t reflect.Type) bool {
 	return t.Kind() == reflect.String || t.Kind() >= reflect.Int && t.Kind() <= reflect.Uintptr
 }
 
-// jsonAgreed reports whether a type is made only of what FuzzJSON compares between the fast library
-// and encoding/json. That library follows a later Go in some corners, and has methods of its own.
-func jsonAgreed(t reflect.Type, w jsonWay) bool {
-	return !slices.ContainsFunc(w.parts(nil, t, ""), func(p jsonPart) bool { return !w.agreed(p.t) })
-}
-
-func (w jsonWay) agreed(t reflect.Type) bool {
-	p := reflect.PointerTo(t)
-	for _, name := range []string{"MarshalJSONTo", "UnmarshalJSONFrom", w.json.Method(0).Name} {
-		if _, has := p.MethodByName(name); has && (name != w.json.Method(0).Name || !p.Implements(w.json)) {
-			return false
-		}
-	}
-	if w.method(t) != "" {
-		// Whether null empties a slice or a map, and whether a method that an unnamed struct has
-		// inherited is called, differs.
-		return t.Name() != "" && (p.Implements(w.json) || t.Kind() != reflect.Slice && t.Kind() != reflect.Map)
-	}
-	switch t.Kind() {
-	case reflect.Interface:
-		return w == jsonReading // what is written from it may be of any type
-	case reflect.Pointer:
-		return t.Name() == "" && t.Elem().Kind() != reflect.Pointer && t.Elem().Kind() != reflect.Interface
-	case reflect.Float32:
-		return w == jsonWriting // the library rounds twice: 16777217.0000000001
-	case reflect.Slice:
-		// The library lets null leave a []byte as it is.
-		return t.Elem().Kind() != reflect.Uint8 || w == jsonWriting && t.Elem() == reflect.TypeFor[byte]()
-	case reflect.Map:
-		k := t.Key()
-		return jsonPlainKey(k) && w.method(k) == "" && (w == jsonReading || jsonKeepsAddress(t.Elem()))
-	case reflect.Struct:
-		for _, f := range jsonFields(t) { // the library loses the address of an embedded struct
-			if f.Anonymous && w == jsonWriting && !jsonKeepsAddress(f.Type) {
-				return false
-			}
-		}
-		names, ok := jsonNames(t, nil)
-		slices.Sort(names)
-		return ok && len(slices.Compact(names)) == len(names)
-	}
-	return true
-}
-
 // jsonKeepsAddress reports whether a type is written the same where it has no address, as in a map.
 func jsonKeepsAddress(t reflect.Type) bool {
 	return !slices.ContainsFunc(jsonWriting.parts(nil, t, ""), func(p jsonPart) bool {
@@ -221,7 +177,7 @@ func jsonNames(t reflect.Type, names []string) (_ []string, ok bool) {
 			name = f.Name
 		}
 		for option := range strings.SplitSeq(options, ",") {
-			if option != "" && option != "omitempty" && option != "omitzero" { // as "string", the library takes "+1"
+			if option != "" && option != "omitempty" && option != "omitzero" {
 				return nil, false
 			}
 		}

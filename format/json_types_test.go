@@ -7,16 +7,13 @@ import (
 	"math/rand/v2"
 	"net/netip"
 	"reflect"
-	"sync"
 	"testing"
 	"time"
-
-	fast "github.com/goccy/go-json"
 
 	"github.com/askback/askback/internal/testkit/nightly"
 )
 
-// Most faults that users have found in the fast library came from the shape of a type, and not from
+// Most faults of JSON libraries come from the shape of a type, and not from
 // the input: structs embedded twice, omitempty beside them, recursion, and structs of one pointer.
 type (
 	jsonTree[T any] struct {
@@ -142,35 +139,38 @@ func (r *jsonShapes) fill(v reflect.Value, depth int) {
 	}
 }
 
-// Where a type is given to the fast library, its successes are those of encoding/json, also if
-// several goroutines are the first to use the type.
+// Where a type is plain, the successes of our reader and writer are those of encoding/json.
 func TestJSONAgreesOnRandomTypes(t *testing.T) {
-	for seed := range uint64(nightly.Seeds(300, 20_000)) {
+	read, written := 0, 0
+	for seed := range uint64(nightly.Seeds(8000, 100_000)) {
 		r := &jsonShapes{Rand: rand.New(rand.NewPCG(seed, 0))}
 		typ := r.typ(r.IntN(5))
-		reads, writes := jsonAgreed(typ, jsonReading), jsonAgreed(typ, jsonWriting)
-		var users sync.WaitGroup
-		for range 3 {
-			v := reflect.New(typ)
-			r.fill(v.Elem(), 4)
-			users.Go(func() {
-				var want, got bytes.Buffer
-				standard, quick := json.NewEncoder(&want), fast.NewEncoder(&got)
-				standard.SetEscapeHTML(false)
-				quick.SetEscapeHTML(false)
-				if err := standard.Encode(v.Interface()); err != nil {
-					t.Errorf("seed %d: %v", seed, err)
-				}
-				if writes && quick.Encode(v.Interface()) == nil && got.String() != want.String() {
-					t.Errorf("seed %d: %.500v is written\n  as %.500swant %.500s", seed, typ.String(), &got, &want)
-				}
-				a, b := reflect.New(typ).Interface(), reflect.New(typ).Interface()
-				err := json.Unmarshal(want.Bytes(), a)
-				if reads && fast.Unmarshal(want.Bytes(), b) == nil && (err != nil || !reflect.DeepEqual(a, b)) {
-					t.Errorf("seed %d: %.500v reads %.500sdifferently: %v", seed, typ.String(), &want, err)
-				}
-			})
+		v := reflect.New(typ)
+		r.fill(v.Elem(), 4)
+		var want bytes.Buffer
+		standard := json.NewEncoder(&want)
+		standard.SetEscapeHTML(false)
+		if err := standard.Encode(v.Interface()); err != nil {
+			t.Fatalf("seed %d: %v", seed, err)
 		}
-		users.Wait()
+		if shape := jsonWriting.plain(typ, nil); shape != nil {
+			got := shape.write(nil, v.UnsafePointer(), 0)
+			if got != nil && string(got)+"\n" != want.String() {
+				t.Errorf("seed %d: %.500v is written\n  as %.500s\nwant %.500s", seed, typ.String(), got, &want)
+			}
+			written += min(1, len(got))
+		}
+		a, b := reflect.New(typ), reflect.New(typ)
+		err := json.Unmarshal(want.Bytes(), a.Interface())
+		reader := plainReader{plainRoot: plainRoot{shape: jsonReading.plain(typ, nil)}, maxDepth: 100}
+		if reader.read(want.Bytes(), b) {
+			read++
+			if err != nil || !reflect.DeepEqual(a.Interface(), b.Interface()) {
+				t.Errorf("seed %d: %.500v reads %.500sdifferently: %v", seed, typ.String(), &want, err)
+			}
+		}
+	}
+	if read < 100 || written < 100 {
+		t.Errorf("only %d values were read as plain, and %d written", read, written)
 	}
 }

@@ -14,10 +14,10 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/config"
 	awss3 "github.com/aws/aws-sdk-go-v2/service/s3"
-	"github.com/goccy/go-json"
 	parquetgo "github.com/parquet-go/parquet-go"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/askback/askback/format"
 	"github.com/askback/askback/internal/bench/rig"
 	"github.com/askback/askback/internal/testkit/kafkatest"
 	"github.com/askback/askback/internal/testkit/pydata"
@@ -51,6 +51,10 @@ func (j job) loop(ctx context.Context) error {
 		return err
 	}
 	defer consumer.Close()
+	decoder, err := format.JSON[row]().NewDecoder() // so that the two differ in all but the decoder
+	if err != nil {
+		return err
+	}
 	folders := map[int64]*folder{}
 	for read, rolled := 0, 0; read < j.Records; {
 		fetches := consumer.PollFetches(ctx)
@@ -59,7 +63,7 @@ func (j job) loop(ctx context.Context) error {
 		}
 		for r := range fetches.RecordsAll() {
 			var o row
-			if err := json.Unmarshal(r.Value, &o); err != nil {
+			if err := decoder.Decode(ctx, r.Value, &o); err != nil {
 				return err
 			}
 			hour := o.At.Unix() / 3600

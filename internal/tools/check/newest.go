@@ -35,7 +35,7 @@ var reliances = []reliance{
 	},
 	{ // values stay the same, and input is read within bounds
 		[]string{"github.com/twmb/avro", "github.com/parquet-go/parquet-go", "github.com/klauspost/compress",
-			"github.com/goccy/go-json", "google.golang.org/protobuf"},
+			"google.golang.org/protobuf"},
 		[]string{"./format/..."},
 	},
 	{ // stored state opens, and a key keeps its task
