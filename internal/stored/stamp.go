@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+
+	"github.com/askback/askback/internal/base/atomicfile"
 )
 
 // Key names a stamp: in the metadata of a stream, as a file of a directory, and in the comment of
@@ -77,23 +79,8 @@ func StampDir(dir string) error {
 	if err != nil || FormatOf(stamp) == Format {
 		return err
 	}
-	path := filepath.Join(dir, Key)
-	err = write(path+".new", fmt.Appendln(nil, Format))
-	if err == nil {
-		err = os.Rename(path+".new", path)
+	if err := atomicfile.Write(filepath.Join(dir, Key), fmt.Appendln(nil, Format), 0o644); err != nil {
+		return fmt.Errorf("note the format of directory %s: %w", dir, err)
 	}
-	if err == nil {
-		return nil
-	}
-	_ = os.Remove(path + ".new")
-	return fmt.Errorf("note the format of directory %s: %w", dir, err)
-}
-
-func write(path string, text []byte) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(text)
-	return errors.Join(err, f.Sync(), f.Close())
+	return nil
 }

@@ -160,7 +160,7 @@ func (w *Writer) Occupy(ctx context.Context) error {
 	}
 	err := w.send(ctx, w.conn, w.position(Position{}))
 	if err != nil && !bolt.IsOutage(err) && !bolt.IsPermanent(err) {
-		return bolt.Permanent(fmt.Errorf("a commit without records has failed; Commit must take an empty batch: %w", err))
+		return fmt.Errorf("a commit without records has failed (Commit must take an empty batch): %w", err)
 	}
 	return err
 }
