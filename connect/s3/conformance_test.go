@@ -83,7 +83,7 @@ func parse(address, key string) (s3.Config, string) {
 	return s3.Config{Endpoint: f[0], Credentials: credentials.NewStaticCredentialsProvider(s3test.Key, f[2], "")}, "s3://" + f[1] + "/" + key
 }
 
-// One store serves all tests, since SeaweedFS takes no write in its first 15 seconds. internal/tests/lake kills it.
+// One store serves all tests, since SeaweedFS takes no write in its first 15 seconds. TestLakeKills kills it.
 func TestWithStore(t *testing.T) {
 	suite.System(t)
 	newPlace := places(t)

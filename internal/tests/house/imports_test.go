@@ -90,7 +90,7 @@ var testKits = []string{
 
 // usesTestKits are the programs and examples that show faults, and kits that stand on others.
 var usesTestKits = []string{
-	"connect/connecttest", "cli", "examples", "internal/tools/wordcheck", "internal/compat", "internal/tests/life/shop", "internal/tests/life/bank", "internal/bench",
+	"connect/connecttest", "cli", "examples", "internal/tools/wordcheck", "internal/compat", "internal/tests/jobs/shop", "internal/tests/jobs/bank", "internal/bench",
 	"internal/testkit", "internal/checkpoint/checkpointtest", "internal/recovery/recoverytest",
 	"internal/transport/channeltest", "internal/savepoint/placetest", "internal/tests/clustertest/tally",
 }

@@ -1,0 +1,52 @@
+package jobs
+
+import (
+	"fmt"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/askback/askback"
+	"github.com/askback/askback/connect/files"
+	"github.com/askback/askback/format"
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/stream"
+)
+
+// A restore point leaves the part of RollEvery open, and a restore goes on within that part. A drain ends it.
+func TestRestorePointsDoNotCutParts(t *testing.T) {
+	t.Parallel()
+	j, log, out := newJob(t), new(runLog), t.TempDir()
+	var lines []string
+	program := func(upTo int) *stream.Topology {
+		for len(lines) < upTo {
+			lines = append(lines, fmt.Sprint(len(lines)))
+		}
+		top := stream.New("job")
+		sink := files.Write(format.Text(), filepath.Join(out, "part"), files.RollEvery(time.Hour))
+		stream.To(from(j, top, "in", lines...), "out", sink)
+		return top
+	}
+	parts := func() []string { return must.Get(filepath.Glob(filepath.Join(out, "part.*[0-9]"))) }
+
+	j.until = func() bool { return log.times(tookPoint) > 0 }
+	j.cutOff(program(1000), oftenPoints, log.option())
+	j.crash(program(2000)) // so lines are staged that the point does not cover
+	if len(parts()) > 0 {
+		t.Fatalf("a restore point has ended a part: %v", parts())
+	}
+	j.must(program(3000), askback.WithRestore(), log.option())
+	j.wantFiles(out, lines)
+	if len(parts()) != 1 {
+		t.Errorf("want one part, got %v", parts())
+	}
+
+	// No value comes between this restore point and the drain.
+	points := log.times(tookPoint)
+	j.until = func() bool { return log.times(tookPoint) > points }
+	j.must(program(4000), oftenPoints, log.option())
+	j.wantFiles(out, lines)
+	if len(parts()) != 2 {
+		t.Errorf("want a second part after the drain, got %v", parts())
+	}
+}

@@ -1,0 +1,137 @@
+package results
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/askback/askback/format"
+	"github.com/askback/askback/format/avro"
+	"github.com/askback/askback/format/debezium"
+	"github.com/askback/askback/format/parquet"
+)
+
+// A sample is a value, with its text in PostgreSQL and its JSON in an event of Debezium.
+type sample[V any] struct {
+	value        V
+	stored, sent string
+}
+
+func is[V any](v V, stored, sent string) sample[V] { return sample[V]{v, stored, sent} }
+
+// An entry is a line of the table. Its rows have the IDs 1, 2 and so on.
+type entry struct {
+	field              string // that a refusal names
+	column, sqlType    string
+	connectType        string
+	refusing           string
+	rows               []sample[any]
+	formats            map[string]func(t *testing.T, row sample[any]) (read any, warnings []string, err error)
+	postgresConnectors // see fields_postgres_test.go
+}
+
+func (e *entry) String() string {
+	return fmt.Sprintf("%T in %s %s", e.rows[0].value, e.column, e.sqlType)
+}
+
+// field returns the entry of a field's type.
+func field[V any](sqlType, connectType, refusing string, values ...sample[V]) entry {
+	var rows []sample[one[V]]
+	for i, v := range values {
+		rows = append(rows, is(one[V]{int64(i + 1), v.value}, v.stored, v.sent))
+	}
+	return fieldsShape("Probe", "probe "+sqlType, connectType, refusing, rows...)
+}
+
+// fieldsShape returns the entry of a type of rows.
+func fieldsShape[T any](field, column, connectType, refusing string, rows ...sample[T]) entry {
+	e := entry{field: field, connectType: connectType, refusing: refusing, postgresConnectors: connectorsOf[T]()}
+	e.column, e.sqlType, _ = strings.Cut(column, " ")
+	for _, r := range rows {
+		e.rows = append(e.rows, is[any](r.value, r.stored, r.sent))
+	}
+	through := func(f format.Format[T]) func(*testing.T, sample[any]) (any, []string, error) {
+		return func(t *testing.T, row sample[any]) (any, []string, error) { return convert(t, f, f, row.value.(T)) }
+	}
+	e.formats = map[string]func(*testing.T, sample[any]) (any, []string, error){
+		"JSON": through(format.JSON[T]()), "CSV": through(format.CSV[T]()),
+		"Avro": through(avro.Plain[T]("")), "Parquet": through(parquet.Format[T]()),
+		"Debezium": func(t *testing.T, row sample[any]) (any, []string, error) {
+			change, warnings, err := fieldsRead(t, debezium.JSON[T](), e.event(row))
+			return change.Row, warnings, err
+		},
+	}
+	return e
+}
+
+func (e *entry) event(row sample[any]) string {
+	const event = `{"schema":{"type":"struct","fields":[{"type":"struct","field":"after","fields":[` +
+		`{"type":"int64","field":"id"},{%s,"optional":true,"field":%q}]}]},` +
+		`"payload":{"op":"c","after":{"id":%d,%[2]q:%[4]s}}}`
+	return fmt.Sprintf(event, e.connectType, e.column, reflect.ValueOf(row.value).Field(0).Int(), row.sent)
+}
+
+// fieldsRead decodes one record.
+func fieldsRead[T any](t *testing.T, f format.Format[T], record string) (v T, warnings []string, err error) {
+	ctx, l := listen(t)
+	d, err := f.NewDecoder()
+	if err == nil {
+		err = d.Decode(ctx, []byte(record), &v)
+	}
+	return v, l.warnings, err
+}
+
+// convert writes a value with one format, and reads it with another.
+func convert[W, R any](t *testing.T, from format.Format[W], to format.Format[R], v W) (R, []string, error) {
+	var result R
+	ctx, l := listen(t)
+	e, errEncoder := from.NewEncoder()
+	d, errDecoder := to.NewDecoder()
+	if err := cmp.Or(errEncoder, errDecoder); err != nil {
+		return result, nil, err
+	}
+	record, err := e.Append(ctx, nil, &v)
+	if err != nil {
+		return result, nil, err
+	}
+	if err := d.Decode(ctx, throughFile(t, e, d, record), &result); err != nil {
+		t.Errorf("%#v was written, and cannot be read: %v", v, err)
+	}
+	return result, l.warnings, nil
+}
+
+// checkRefusal compares what a format has refused with the table.
+func (e *entry) checkRefusal(t *testing.T, name string, refusal error) {
+	t.Helper()
+	if (refusal != nil) != strings.Contains(e.refusing, name) {
+		t.Errorf("%v: %s: the refusal is %v, and the table has %q", e, name, refusal, e.refusing)
+	}
+	if refusal == nil {
+		return
+	}
+	text := strings.ToLower(strings.ReplaceAll(refusal.Error(), fmt.Sprintf("%T", e.rows[0].value), ""))
+	if !strings.Contains(text, strings.ToLower(e.field)) {
+		t.Errorf("%v: %s does not name the field: %v", e, name, refusal)
+	}
+}
+
+func TestEachTypeInEachFormat(t *testing.T) {
+	for _, e := range fieldsTable() {
+		for name, through := range e.formats {
+			var refusal error
+			for _, row := range e.rows {
+				got, warnings, err := through(t, row)
+				refusal = cmp.Or(err, refusal)
+				// This one tells of a json.Number where the program may expect a float64.
+				warnings = slices.DeleteFunc(warnings, func(w string) bool { return strings.Contains(w, "2^53") })
+				if err == nil && (!reflect.DeepEqual(got, row.value) || len(warnings) > 0) {
+					t.Errorf("%v: %s makes %+v of %+v, with the warnings %q", &e, name, got, row.value, warnings)
+				}
+			}
+			e.checkRefusal(t, name, refusal)
+		}
+	}
+}
