@@ -1,6 +1,6 @@
 // Package nightly sets how often a test repeats its check. There are three lengths: a sample for
 // a plain "go test", the full length for go run ./internal/tools/check and CI, and a long one for
-// go run ./internal/tools/check -nightly.
+// go run ./internal/tools/check -nightly. The check's file schedule.go names the packages that CI only samples.
 package nightly
 
 import (

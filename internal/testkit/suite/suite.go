@@ -4,8 +4,8 @@
 // machine: pure machines, simulators, and servers within the test's process.
 // The README's quick suite is a part of it.
 //
-// The system suite is "go run ./internal/tools/check -only system". Its tests start processes, or need
-// root, PostgreSQL, a browser, Prometheus or Java. Such a test begins with one line:
+// The tests of the system suite start processes, or need root, PostgreSQL, a browser, Prometheus or Java.
+// "go run ./internal/tools/check -only test" runs both suites. A system test begins with one line:
 //
 //	func TestKilled(t *testing.T) {
 //		suite.System(t)
@@ -38,7 +38,7 @@ const (
 func System(t *testing.T) {
 	t.Helper()
 	if os.Getenv(Variable) == "" {
-		t.Skip("a system test: go run ./internal/tools/check -only system, or set " + Variable + "=1")
+		t.Skip("a system test: go run ./internal/tools/check -only test, or set " + Variable + "=1")
 	}
 }
 

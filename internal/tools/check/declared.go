@@ -8,19 +8,29 @@ import (
 	"go/token"
 	"io/fs"
 	"path/filepath"
+	"regexp"
 	"strings"
 )
 
-// declared lists the tests of the module that "go test ./..." does not run in full. The keys are
-// the directories of packages.
+// declared lists the tests of the module. The keys are the directories of packages.
 type declared struct {
-	system map[string][]string // tests that begin with suite.System
-	fuzz   map[string][]string
+	all      map[string][]string // tests, examples and fuzz tests
+	system   map[string][]string // tests that begin with suite.System
+	notQuick map[string][]string // those that the tag quick leaves out
+	fuzz     map[string][]string
 }
+
+// testName matches the functions that go test runs.
+var testName = regexp.MustCompile(`^(Test|Example|Fuzz)([^a-z]|$)`)
 
 // findTests reads the test files below root that this platform compiles.
 func findTests(root string) (declared, error) {
-	d := declared{system: map[string][]string{}, fuzz: map[string][]string{}}
+	d := declared{
+		all: map[string][]string{}, system: map[string][]string{},
+		notQuick: map[string][]string{}, fuzz: map[string][]string{},
+	}
+	quickBuild := build.Default
+	quickBuild.BuildTags = []string{"quick"}
 	err := filepath.WalkDir(root, func(path string, e fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
@@ -37,14 +47,18 @@ func findTests(root string) (declared, error) {
 		if err != nil {
 			return err
 		}
-		return d.read(filepath.ToSlash(dir), path)
+		quick, err := quickBuild.MatchFile(filepath.Dir(path), e.Name())
+		if err != nil {
+			return err
+		}
+		return d.read(filepath.ToSlash(dir), path, quick)
 	})
 	return d, err
 }
 
 // read adds the tests of one file. It rejects a call of suite.System in any other place than the
-// first statement of a test: the unit suite would skip that test, and the system suite miss it.
-func (d declared) read(dir, path string) (err error) {
+// first statement of a test: the check would take that test for a unit test, and skip it.
+func (d declared) read(dir, path string, quick bool) error {
 	files := token.NewFileSet()
 	file, err := parser.ParseFile(files, path, nil, parser.SkipObjectResolution)
 	if err != nil {
@@ -53,8 +67,12 @@ func (d declared) read(dir, path string) (err error) {
 	first := map[ast.Node]bool{}
 	for _, decl := range file.Decls {
 		f, ok := decl.(*ast.FuncDecl)
-		if !ok || f.Recv != nil || f.Body == nil || len(f.Body.List) == 0 {
+		if !ok || f.Recv != nil || f.Body == nil || len(f.Body.List) == 0 || !testName.MatchString(f.Name.Name) {
 			continue
+		}
+		d.all[dir] = append(d.all[dir], f.Name.Name)
+		if !quick {
+			d.notQuick[dir] = append(d.notQuick[dir], f.Name.Name)
 		}
 		if strings.HasPrefix(f.Name.Name, "Fuzz") {
 			d.fuzz[dir] = append(d.fuzz[dir], f.Name.Name)

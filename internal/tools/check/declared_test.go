@@ -21,11 +21,6 @@ func TestFindTests(t *testing.T) {
 	if fuzzed < 15 || !slices.Contains(tests.fuzz["tuple"], "FuzzCursor") {
 		t.Errorf("fuzz tests: %v", tests.fuzz)
 	}
-	for _, test := range greedy {
-		if !slices.Contains(tests.system[longest], test) {
-			t.Errorf("%s has no system test %s", longest, test)
-		}
-	}
 	if own := tests.system["internal/tools/check"]; !slices.Contains(own, "TestRetry") || slices.Contains(own, t.Name()) {
 		t.Errorf("system tests of this package: %v", own)
 	}
@@ -42,27 +37,6 @@ func TestMisplaced(t *testing.T) {
 		must.Do(t, os.WriteFile(filepath.Join(dir, "a_test.go"), []byte("package a\n"+source), 0o600))
 		if _, err := findTests(dir); err == nil || !strings.Contains(err.Error(), "a_test.go:2") {
 			t.Errorf("%s: %v", source, err)
-		}
-	}
-}
-
-func TestChoose(t *testing.T) {
-	for _, c := range []struct {
-		quick            bool
-		only, skip, want string
-	}{
-		{only: "system,fmt", want: "fmt system "},
-		{quick: true, skip: "mod,build,vet,notice", want: "fmt staticcheck test "},
-		{only: "sytem", want: `there is no step "sytem"`},
-		{only: "race", quick: true, want: "these flags leave no step"},
-	} {
-		list, err := choose(steps(c.quick), c.quick, c.only, c.skip)
-		got := ""
-		for _, s := range list {
-			got += s.name + " "
-		}
-		if got != c.want && (err == nil || !strings.HasPrefix(err.Error(), c.want)) {
-			t.Errorf("%+v: %q, %v", c, got, err)
 		}
 	}
 }

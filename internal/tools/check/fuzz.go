@@ -12,15 +12,12 @@ import (
 	"time"
 )
 
-// How many inputs each target is given. Numbers, since a limit of time fails now and then without a finding
-// (https://go.dev/issue/75804).
-const (
-	fuzzRuns        = "10000x" // one to five seconds for most
-	fuzzRunsAtNight = "300000x"
-)
+// fuzzRuns is how many inputs each target is given. It is a number, since a limit of time fails now and then without a
+// finding (https://go.dev/issue/75804).
+const fuzzRuns = "300000x"
 
 // fuzz fuzzes each target. An input that fails is left in the package's testdata.
-func fuzz(ctx context.Context, runs string) error {
+func fuzz(ctx context.Context) error {
 	tests, err := findTests(".")
 	if err != nil {
 		return err
@@ -28,15 +25,14 @@ func fuzz(ctx context.Context, runs string) error {
 	if len(tests.fuzz) == 0 {
 		return errors.New("no fuzz test was found")
 	}
+	var errs []error
 	for _, dir := range slices.Sorted(maps.Keys(tests.fuzz)) {
-		if err := fuzzPackage(ctx, dir, tests.fuzz[dir], runs); err != nil {
-			return err
-		}
+		errs = append(errs, fuzzPackage(ctx, dir, tests.fuzz[dir]))
 	}
-	return nil
+	return errors.Join(errs...)
 }
 
-func fuzzPackage(ctx context.Context, dir string, targets []string, runs string) error {
+func fuzzPackage(ctx context.Context, dir string, targets []string) error {
 	work, err := os.MkdirTemp("", "askback-fuzz-")
 	if err != nil {
 		return err
@@ -49,7 +45,7 @@ func fuzzPackage(ctx context.Context, dir string, targets []string, runs string)
 	}
 	for _, name := range targets {
 		began := time.Now()
-		cmd := command(ctx, []string{program, "-test.run=^$", "-test.fuzz=^" + name + "$", "-test.fuzztime=" + runs,
+		cmd := command(ctx, []string{program, "-test.run=^$", "-test.fuzz=^" + name + "$", "-test.fuzztime=" + fuzzRuns,
 			"-test.fuzzcachedir=" + work})
 		cmd.Dir = dir
 		out, err := cmd.CombinedOutput()

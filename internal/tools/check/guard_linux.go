@@ -39,6 +39,17 @@ func guarded(ctx context.Context, args []string) *exec.Cmd {
 	return command(ctx, append([]string{"/proc/self/exe", guardFlag}, args...))
 }
 
+// yielding returns the arguments of a command that gets a quarter of a processor for which a system test competes.
+func yielding(args []string) []string { return append([]string{"nice", "-n", "5"}, args...) }
+
+// cpuTime returns the CPU time of this process and of its descendants that have ended.
+func cpuTime() time.Duration {
+	var self, children syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &self) // it fails only for wrong arguments
+	_ = syscall.Getrusage(syscall.RUSAGE_CHILDREN, &children)
+	return time.Duration(self.Utime.Nano() + self.Stime.Nano() + children.Utime.Nano() + children.Stime.Nano())
+}
+
 // guard runs a command, and adopts the orphans among its descendants. It touches no other process.
 func guard(args []string) error {
 	if err := unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0); err != nil {
@@ -64,7 +75,7 @@ func guard(args []string) error {
 			return errors.Join(errs...)
 		case pid == cmd.Process.Pid:
 			if overdue = time.After(grace); status != 0 {
-				errs = append(errs, fmt.Errorf("%s failed", strings.Join(args[:min(2, len(args))], " ")))
+				errs = append(errs, errors.New("go test failed"))
 			}
 		case pid == 0:
 			if killing { // again and again: the children of a killed process become ours

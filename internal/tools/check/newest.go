@@ -62,7 +62,7 @@ func newest(ctx context.Context) error {
 		fmt.Print(string(out))
 		return string(out), err
 	}
-	tests := &testRun{out: os.Stdout, flags: []string{"-timeout=1h"}, env: append(env, nightly.FullVariable+"=1")}
+	tests := &pass{out: os.Stdout, flags: []string{"-timeout=1h"}, env: append(env, nightly.FullVariable+"=1")}
 	for _, r := range reliances {
 		for _, module := range r.modules {
 			if err := raise(module, get); err != nil {

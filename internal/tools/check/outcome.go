@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -13,28 +14,31 @@ import (
 
 // An outcome is what one "go test -json" has reported of one package.
 type outcome struct {
-	passed, failed []string      // top-level tests
-	skipped        []string      // each with its reason
-	late           []string      // top-level tests in which suite.OutOfTime ended something, and nothing failed
-	whyLate        string        // the output of the late ones
-	text           string        // the output of the failed and unfinished ones, and of the package
-	slow           []string      // top-level tests of slowTest or more, each with its time
-	cpu            time.Duration // of go test and all that it has started
+	passed, failed []string          // top-level tests
+	skipped        map[string]string // the reason of each
+	late           []string          // top-level tests in which suite.OutOfTime ended something, and nothing failed
+	whyLate        string            // the output of the late ones
+	text           string            // the output of the failed and unfinished ones, and of the package
+	slow           []string          // slow tests, each with its time
+	running        time.Duration     // of the test program, without compiling and linking
+	cpu            time.Duration     // of go test and all that it has started
 }
 
-// slowTest is the number of seconds from which the check names a test.
-const slowTest = 10
+// An event is a line of "go test -json".
+type event struct {
+	Action, Test, Output, Key string
+	Time                      time.Time
+	Elapsed                   float64
+}
 
 // readOutcome reads the events of "go test -json". Other lines count as output of the package.
-func readOutcome(events []byte) (o outcome) {
+func readOutcome(events []byte) outcome {
+	o := outcome{skipped: map[string]string{}}
 	var order []string
 	output, ended := map[string]*strings.Builder{}, map[string]string{}
-	late := map[string]bool{}
+	late, watch := map[string]bool{}, newStopwatch()
 	for line := range bytes.Lines(events) {
-		var e struct {
-			Action, Test, Output, Key string
-			Elapsed                   float64
-		}
+		var e event
 		if json.Unmarshal(line, &e) != nil {
 			e.Output = string(line)
 		}
@@ -44,16 +48,19 @@ func readOutcome(events []byte) (o outcome) {
 		if !strings.HasPrefix(e.Output, "=== ") {
 			output[e.Test].WriteString(e.Output)
 		}
+		if e.Test != "" {
+			watch.record(e)
+		} else if e.Elapsed > 0 {
+			o.running = time.Duration(e.Elapsed * float64(time.Second))
+		}
 		switch {
 		case e.Action == "attr" && e.Key == suite.OutOfTimeKey:
 			late[e.Test], late[topLevel(e.Test)] = true, true
 		case e.Action == "pass" || e.Action == "fail" || e.Action == "skip":
 			ended[e.Test] = e.Action
-			if e.Elapsed >= slowTest && e.Test != "" && e.Test == topLevel(e.Test) {
-				o.slow = append(o.slow, fmt.Sprintf("%s %.0f s", e.Test, e.Elapsed))
-			}
 		}
 	}
+	o.slow = watch.slow()
 	for _, test := range order {
 		text, top := output[test].String(), test != "" && test == topLevel(test)
 		switch {
@@ -70,7 +77,7 @@ func readOutcome(events []byte) (o outcome) {
 			}
 		case top && ended[test] == "skip":
 			reason, _, _ := strings.Cut(text, "--- SKIP")
-			o.skipped = append(o.skipped, fmt.Sprintf("%s: %s", test, strings.TrimSpace(reason)))
+			o.skipped[test] = strings.TrimSpace(reason)
 		case top:
 			o.passed = append(o.passed, test)
 		}
@@ -78,6 +85,16 @@ func readOutcome(events []byte) (o outcome) {
 	if slices.Contains(order, "") {
 		o.text += output[""].String()
 	}
+	return o
+}
+
+// then returns the outcome after a second run, which has repeated the late tests.
+func (o outcome) then(second outcome) outcome {
+	o.passed = append(o.passed, second.passed...)
+	o.failed, o.late, o.text = second.failed, second.late, second.text
+	maps.Copy(o.skipped, second.skipped)
+	o.running += second.running
+	o.cpu += second.cpu
 	return o
 }
 

@@ -18,12 +18,12 @@ import (
 
 // sample runs one test of testdata/sample as a system test. It returns what the test wrote to its
 // file, and what the check printed.
-func sample(t *testing.T, test string) (r *testRun, wrote, printed string, err error) {
+func sample(t *testing.T, test string) (r *pass, wrote, printed string, err error) {
 	var out strings.Builder
 	file := filepath.Join(t.TempDir(), "tries")
-	r = &testRun{out: &out, env: []string{"TRIES=" + file}}
-	err = r.runPackage(t.Context(), "testdata/sample", []string{test}, false)
-	return r, string(must.Get(os.ReadFile(file))), out.String(), err
+	r = &pass{out: &out, env: []string{"TRIES=" + file}}
+	r.runJob(t.Context(), job{dir: "testdata/sample", run: []string{test}, system: []string{test}})
+	return r, string(must.Get(os.ReadFile(file))), out.String(), errors.Join(r.errs...)
 }
 
 // Only a test that ran out of time, and did nothing else wrong, runs a second time.
