@@ -59,6 +59,9 @@ func steps(quick bool) []step {
 		{name: "notice", args: []string{"go", "run", "-C", "tools", "./notices", "-check"}},
 		{name: "vet", args: []string{"go", "vet", "./..."}},
 		{name: "staticcheck", args: tool("staticcheck", "./..."), env: []string{"GOGC=400"}},
+		// The pattern ./... does not reach the module in tools.
+		{name: "tools", slow: true, args: []string{"go", "-C", "tools", "test", "-vet=all", "./..."}},
+		{name: "tools-lint", slow: true, args: []string{"go", "-C", "tools", "tool", "staticcheck", "./..."}},
 		{name: "vuln", slow: true, needs: vulnerabilities, args: tool("govulncheck", "-db", database(), "./...")},
 		{name: "readme", slow: true, args: strings.Fields(quickSuite), env: []string{nightly.FullVariable + "="}},
 		{name: "test", tests: test},
