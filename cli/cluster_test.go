@@ -81,7 +81,7 @@ func TestWorker(t *testing.T) {
 	l := cluster.Launch{
 		Slot: cluster.WorkerSlot{Instance: instance, Supervisor: "here"}, Prefix: string(subjects), Servers: server.URL(), Spec: *spec,
 		Assignment: cluster.Assignment{Instance: instance, Revision: 7, Tasks: spec.Tasks(), Active: true},
-		Runtime:    cluster.Runtime,
+		Runtime:    cluster.Runtime, StateDir: t.TempDir(),
 	}
 	beats, err := nc.SubscribeSync(subjects.WorkerHeartbeat(l.Slot))
 	if err != nil {
@@ -142,14 +142,15 @@ func TestSubmit(t *testing.T) {
 	_, err := nc.Subscribe(subjects.API(cluster.Operate, cluster.VerbSubmit), func(m *nats.Msg) {
 		var r cluster.SubmitRequest
 		_ = json.Unmarshal(m.Data, &r)
-		answer, _ := json.Marshal(cluster.Record{Instance: "nightly-abcdefgh", Spec: r.Spec, Status: cluster.Inactive})
-		_ = m.Respond(answer)
+		answer := cluster.Record{Instance: "nightly-abcdefgh", Spec: r.Spec, Status: cluster.Inactive}
+		_ = natscluster.Reply(nc, m.Reply, answer, nil)
 		asked <- r
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := nc.Subscribe(subjects.API(cluster.View, cluster.VerbList), func(m *nats.Msg) { _ = m.Respond([]byte("{}")) }); err != nil {
+	list := func(m *nats.Msg) { _ = natscluster.Reply(nc, m.Reply, cluster.ListReply{}, nil) }
+	if _, err := nc.Subscribe(subjects.API(cluster.View, cluster.VerbList), list); err != nil {
 		t.Fatal(err)
 	}
 	program := func(args ...string) (string, error) {

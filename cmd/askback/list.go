@@ -152,6 +152,9 @@ and shows how far one has come that is under way.`,
 func writeDescription(s *session, d *cluster.Description) {
 	r := &d.Record
 	what := fmt.Sprintf("%s is %s since %s", r.Instance, r.Status, r.Since.Local().Format("2006-01-02 15:04:05"))
+	if r.Status == cluster.Waiting { // Since is that of its former status
+		what = fmt.Sprintf("%s is %s", r.Instance, r.Status)
+	}
 	if r.Reason != "" {
 		what += ": " + r.Reason
 	}
@@ -177,7 +180,7 @@ func writeDescription(s *session, d *cluster.Description) {
 		if p.Kind.Warns() {
 			label = "warning"
 		}
-		if p.Since.IsZero() { // of an older nimbus
+		if p.Since.IsZero() { // such as a revoked signature
 			s.say("%s: %s", label, p.Text)
 			continue
 		}

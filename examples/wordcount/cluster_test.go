@@ -56,6 +56,7 @@ func TestInCluster(t *testing.T) {
 	launch, err := json.Marshal(cluster.Launch{
 		Slot: slot, Prefix: string(conn.Subjects()), Servers: conn.Servers, Spec: *spec, Runtime: cluster.Runtime,
 		Assignment: cluster.Assignment{Instance: instance, Revision: 1, Tasks: spec.Tasks(), Active: true},
+		StateDir:   t.TempDir(),
 	})
 	check(t, err)
 	ours, theirs, err := os.Pipe()

@@ -10,10 +10,6 @@ import (
 	"github.com/askback/askback/msgid"
 )
 
-// Runtime is the version of the messages in this package. Nimbus, supervisors and workers refuse each other if theirs
-// differ. Only the linker may change it, as a test of that refusal does.
-var Runtime = "1"
-
 // RoleVariable is the environment variable by which a topology program takes another role than that of a local run:
 // "worker", or "describe", which prints its Spec as JSON.
 const RoleVariable = "ASKBACK_ROLE"
@@ -49,7 +45,7 @@ type Launch struct {
 	Detection  time.Duration  `json:"detection"`
 	// StopWait is how long the supervisor waits for the worker to end before it kills it.
 	StopWait time.Duration `json:"stop_wait"`
-	// StateDir is for the worker's state on disk. It lasts as long as the slot. Supervisors of earlier releases give none.
+	// StateDir is for the worker's state on disk. It lasts as long as the slot.
 	StateDir string `json:"state_dir,omitempty"`
 	// State and Choices ask a program that describes its topology for Spec.Changes.
 	State   *savepoint.Manifest `json:"state,omitempty"`
@@ -95,15 +91,15 @@ type Assignment struct {
 	Level    Level         `json:"level,omitzero"`
 	// Standbys are the tasks of which it keeps a standby. One that moves to Tasks begins from that.
 	Standbys []msgid.Alias `json:"standbys,omitempty"`
-	// Bundled is that of the Record. Supervisors of earlier releases give none.
+	// Bundled is that of the Record.
 	Bundled [][]msgid.Alias `json:"bundled,omitempty"`
-	// Memory is the worker's limit in bytes; 0: it has none, or its supervisor does not say.
+	// Memory is the worker's limit in bytes; 0: it has none.
 	Memory int64 `json:"memory,omitempty"`
 	// Revivals is that of the Record. When it changes, the tasks that have failed are restored.
 	Revivals int `json:"revivals,omitempty"`
 	// Skips is that of the Record.
 	Skips []string `json:"skips,omitempty"`
-	// Format is the stored format whose rules hold, Record.Written.Format; 0: the one in which the plan has the version Spec.Plan.
+	// Format is the stored format whose rules hold, Record.Written.Format; 0: the program's own.
 	Format int `json:"rules,omitempty"`
 	// Trial is the number of the trial on which tasks begin, and which they stay on until it is 0.
 	Trial uint64 `json:"trial,omitempty"`

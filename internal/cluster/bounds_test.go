@@ -58,22 +58,6 @@ func TestBounds(t *testing.T) {
 	}
 }
 
-// Other numbers of tasks, and their channels, are the only difference that leaves a program the same.
-func TestSameProgram(t *testing.T) {
-	for name, change := range map[string]func(*cluster.Spec){
-		"name": func(s *cluster.Spec) { s.Name = "other" }, "strategy": func(s *cluster.Spec) { s.Strategy = "barrier" },
-		"settings": func(s *cluster.Spec) { s.Settings.Window++ }, "frame size": func(s *cluster.Spec) { s.FrameSize++ },
-		"operators": func(s *cluster.Spec) { s.Operators = append(s.Operators, cluster.Operator{Name: "sum"}) }, "edges": func(s *cluster.Spec) { s.Edges = nil },
-		"operator": func(s *cluster.Spec) { s.Operators[0].Name = "words" }, "spout": func(s *cluster.Spec) { s.Operators[1].Spout = true },
-		"system": func(s *cluster.Spec) { s.Operators[1].System = true }, "log": func(s *cluster.Spec) { s.Operators[0].Log = true },
-	} {
-		a, b := spec(), spec()
-		if change(&b); a.SameProgram(&b) {
-			t.Errorf("another %s makes no difference", name)
-		}
-	}
-}
-
 // A log is full when a tenth of its room is left, or less than a record of a snapshot needs, and without a limit never.
 func TestLogUseFull(t *testing.T) {
 	for room, want := range map[[2]int64]bool{{899e6, 1e9}: false, {900e6, 1e9}: true, {766 << 10, 1 << 20}: false, {767 << 10, 1 << 20}: true, {1 << 40, 0}: false, {}: false} {

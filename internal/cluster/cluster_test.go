@@ -37,11 +37,6 @@ func TestSpec(t *testing.T) {
 	if got := s.Parallelism(map[string]int{"count": 5}); !reflect.DeepEqual(got, map[string]int{"lines": 1, "count": 5}) {
 		t.Error(got)
 	}
-	wider, other := spec(), spec()
-	wider.Operators[1].Parallel, other.Operators[1].Log = 3, true
-	if !s.SameProgram(&wider) || s.SameProgram(&other) {
-		t.Error("SameProgram depends on numbers of tasks, and on nothing else")
-	}
 }
 
 // Each invalid Spec is refused with an error that names the rule.

@@ -17,9 +17,10 @@
 //     an earlier submission of the same name cannot touch a later one.
 //   - A WorkerSlot is a worker's place: an instance, a supervisor, and the number of a slot there.
 //   - A Handover moves a topology's state to a savepoint, and from there to its Successor: another Instance, which begins
-//     from that Start. A program of an earlier release has a Rescale instead, and the Origin that it goes on from.
+//     from that Start.
 //   - An Assignment lists the tasks that a worker is to run, and how. A Heartbeat reports how a worker and its tasks stand,
 //     a HostHeartbeat how a supervisor and its processes stand.
+//   - The Runtime is the version of all this. A topology whose program has another one waits for a rebuilt program.
 //   - An Event records something worth explaining afterwards.
 //
 // # Who writes what

@@ -64,9 +64,6 @@ func (r *Record) Lifecycle() lifecycle.State {
 	switch d, h := r.Drain, r.Handover; {
 	case r.Start != nil && r.Start.Probation:
 		s.Phase = lifecycle.Starting
-	case r.Rescale != nil:
-		replacing()
-		s.Look = lifecycle.Look(r.Rescale.QuiescePositions).Sum()
 	case d != nil:
 		if d.Next != nil {
 			replacing()

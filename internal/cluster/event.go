@@ -53,7 +53,7 @@ type Event struct {
 	Text     string          `json:"text"`         // in words, one line
 	Recovery *Recovery       `json:"recovery,omitempty"`
 	Failure  *status.Failure `json:"failure,omitempty"` // of a task that has failed for good
-	Marked   bool            `json:"marked,omitempty"`  // see Heartbeat.Marked
+	Marked   bool            `json:"marked,omitempty"`  // its texts have the marks of package withhold
 }
 
 // A Recovery describes how a task was restored. Times are in milliseconds.

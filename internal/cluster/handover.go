@@ -43,8 +43,6 @@ type Handover struct {
 	By    string    `json:"by,omitempty"`
 	// Doing tells a user which step it is at.
 	Doing string `json:"doing,omitempty"`
-	// Confirms is that of a SavepointRequest.
-	Confirms bool `json:"confirms,omitempty"`
 
 	Step    HandoverStep `json:"step,omitempty"`
 	Attempt int          `json:"attempt,omitempty"` // from 1
@@ -219,16 +217,14 @@ type RollbackRequest struct {
 }
 
 // A SavepointRequest asks that a topology's tasks write their state. The store is there to be read when
-// the record has a HandoverResult.
+// the record has a HandoverResult. An EndSavepointRequest follows.
 type SavepointRequest struct {
 	Name string `json:"name"`
 	// Stop leaves the topology stopped at the savepoint: it reads nothing and fires no timer until it is activated.
-	Stop  bool   `json:"stop,omitempty"`
-	Dest  string `json:"dest,omitempty"` // for HandoverResult.Detail
-	Nonce string `json:"nonce"`
-	// Confirms announces an EndSavepointRequest. Commands of earlier releases send none.
-	Confirms bool          `json:"confirms,omitempty"`
-	Every    time.Duration `json:"every,omitempty"` // of the schedule that asks
+	Stop  bool          `json:"stop,omitempty"`
+	Dest  string        `json:"dest,omitempty"` // for HandoverResult.Detail
+	Nonce string        `json:"nonce"`
+	Every time.Duration `json:"every,omitempty"` // of the schedule that asks
 }
 
 // A StateRequest asks a task of a topology about its state.

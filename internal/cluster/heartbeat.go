@@ -60,9 +60,6 @@ type Heartbeat struct {
 	Standbys []status.Standby `json:"standbys,omitempty"`
 	Export   *ExportStatus    `json:"export,omitempty"`
 	Import   *ImportStatus    `json:"import,omitempty"`
-
-	// Marked tells that its texts have the marks of package withhold. Those of earlier releases have none.
-	Marked bool `json:"marked,omitempty"`
 }
 
 // A HostHeartbeat is a supervisor's report of itself, sent every HeartbeatEvery.
@@ -71,19 +68,9 @@ type HostHeartbeat struct {
 	Runtime string    `json:"runtime"`
 	Started time.Time `json:"started"`
 	Workers []Process `json:"workers"`
-	// Handovers is set by a supervisor that can take part in them. Those of earlier releases cannot.
-	Handovers bool `json:"handovers,omitempty"`
-	// Standbys is set likewise by one whose workers can keep standbys.
-	Standbys bool `json:"standbys,omitempty"`
-	// Parks is set likewise by one that passes Record.Parked, Record.Skips and Start.Flush on.
-	Parks bool `json:"parks,omitempty"`
-	// Keeps is set likewise by one that opens Record.Kept.
-	Keeps bool `json:"keeps,omitempty"`
 	// SecretsKeys are the public keys whose secrets it can open.
 	SecretsKeys []string `json:"secrets_keys,omitempty"`
 	Expiries    []Expiry `json:"expiries,omitempty"` // of its own files
-	// Scrubs is set likewise by one that passes Export.NoSamples on.
-	Scrubs bool `json:"scrubs,omitempty"`
 }
 
 // A Process is the state of a worker, as its supervisor reports it.

@@ -119,13 +119,6 @@ func (r *Record) Deploy() Deploy {
 // Secrets returns those that the topology's workers get.
 func (r *Record) Secrets() Kept { return r.Deploy().Secrets() }
 
-// UsesKept reports whether workers get secrets that a nimbus or supervisor without Kept would drop. They must refuse
-// the record.
-func (r *Record) UsesKept() bool {
-	h := r.Handover
-	return r.Kept != nil || r.Next() != nil && r.Next().Kept != nil || h != nil && h.Next != nil && h.Next.Kept != nil
-}
-
 // Verbs of requests that keep the program, and change what comes with it.
 const (
 	VerbSecret = "secret" // Operate: SecretRequest, Record

@@ -13,7 +13,7 @@ func sealedDeploy(key string, names ...string) cluster.Deploy {
 	return cluster.Deploy{Nonce: key, Sealed: &cluster.Sealed{Key: key, Names: names, Box: []byte(key)}}
 }
 
-// A record whose secrets are those of its own submission keeps the form that supervisors of earlier releases read.
+// A record whose secrets are those of its own submission stores them only once.
 func TestOwnSecretsKeepTheirForm(t *testing.T) {
 	d := sealedDeploy("second", "db", "token")
 	d = d.WithSecrets(d.Secrets().Over(sealedDeploy("first", "db").Secrets()))

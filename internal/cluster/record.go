@@ -41,9 +41,10 @@ const (
 	Killing   Status = "killing"   // inactive, and removed at KillAt
 	Completed Status = "completed" // all its tasks have come to their end
 	Failed    Status = "failed"    // a task cannot go on: see Reason
+	Waiting   Status = "waiting"   // for a rebuilt program; never stored, see Record.Shown
 )
 
-// Running reports whether a topology of that status has workers.
+// Running reports whether a topology of that status has a log. It has workers too, unless it Waits.
 func (s Status) Running() bool { return s != Completed }
 
 // A Record holds all decisions about a topology.
@@ -88,9 +89,8 @@ type Record struct {
 	Rescaled map[string]int `json:"rescaled,omitempty"`
 	// Parallel holds the numbers of tasks that differ from the program's own, by operator.
 	Parallel map[string]int `json:"parallel,omitempty"`
-	Rescale  *Rescale       `json:"rescale,omitempty"` // the topology quiesces, to become another instance
-	From     *Origin        `json:"from,omitempty"`    // its previous instance, until all tasks have snapshots of their own
-	Drain    *Drain         `json:"drain,omitempty"`   // the topology quiesces, for another program or other rules
+	From     *Origin        `json:"from,omitempty"`  // its previous instance, until all tasks have snapshots of their own
+	Drain    *Drain         `json:"drain,omitempty"` // the topology quiesces, for another program or other rules
 	// Job is bolt.Task.Job; "": the instance.
 	Job string `json:"job,omitempty"`
 	// History is that of its savepoints, if it has begun from one.

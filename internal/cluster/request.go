@@ -233,8 +233,7 @@ type RebalanceRequest struct {
 	Name    string `json:"name"`
 	Workers int    `json:"workers,omitempty"` // 0: as many as before
 	// Parallel gives steps other numbers of tasks. The topology goes on as another instance. When the request is answered
-	// this has only begun: Record.Handover is set until there is a HandoverResult with the Nonce. With a program of an
-	// earlier release Record.Rescale is set until it is done or given up, and Record.Reason then says why.
+	// this has only begun: Record.Handover is set until there is a HandoverResult with the Nonce.
 	Parallel map[string]int `json:"parallel,omitempty"`
 	Nonce    string         `json:"nonce,omitempty"`
 }
@@ -246,7 +245,7 @@ func (q *RebalanceRequest) Check() error {
 
 // A SpecRequest asks for the Spec that a program would have with other numbers of tasks.
 type SpecRequest struct {
-	Rescaled map[string]int      `json:"rescaled,omitempty"` // as in a Record; programs of earlier releases pass over it
+	Rescaled map[string]int      `json:"rescaled,omitempty"` // as in a Record
 	Parallel map[string]int      `json:"parallel"`
 	State    *savepoint.Manifest `json:"state,omitempty"` // asks for Spec.Changes
 }
@@ -475,9 +474,7 @@ type Description struct {
 	Log      LogUse           `json:"log,omitzero"`
 	Build    build.Build      `json:"build,omitzero"`     // of the leading nimbus
 	Standbys []StandbyStatus  `json:"standbys,omitempty"` // in the order of the plan
-	History  *History         `json:"history,omitempty"`  // only on request; a nimbus of an earlier release has none
-	// Keeps is set if nimbus and all supervisors keep a job's secrets. Nimbus then answers VerbSecret and VerbAdopt.
-	Keeps bool `json:"keeps,omitempty"`
+	History  *History         `json:"history,omitempty"`  // only on request
 }
 
 // A WorkerStatus is the state of a worker.

@@ -10,7 +10,7 @@ type Sealed struct {
 	Names []string `json:"names"`
 	Key   string   `json:"key"` // public curve key of the submission, made for it alone
 	Box   []byte   `json:"box"`
-	// For is the public key whose seed opens the box. Commands of earlier releases name none.
+	// For is the public key whose seed opens the box. A stored record may name none.
 	For string `json:"for,omitempty"`
 }
 

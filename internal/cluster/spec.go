@@ -12,10 +12,12 @@ import (
 // A Spec is a topology program's description of its topology.
 type Spec struct {
 	Name string `json:"name"`
+	// Runtime is that of the program.
+	Runtime string `json:"runtime,omitempty"`
 	// Plan is topology.Plan.Version, with the strategy's extension. In a Record it is the version that frames carry: that of the
 	// instance's first program.
 	Plan uint64 `json:"plan,string"`
-	// Versions are the program's own under all rules that it knows, the newest first. Release 0.1 names none.
+	// Versions are the program's own under all rules that it knows, the newest first. A stored record may have none.
 	Versions []Version `json:"versions,omitempty"`
 	// Layout is topology.Plan.Layout; 0: the version covers it.
 	Layout    uint64     `json:"layout,string,omitempty"`
@@ -23,13 +25,8 @@ type Spec struct {
 	Settings  Settings   `json:"settings"`
 	FrameSize int        `json:"frame_size,omitempty"` // bytes; 0 is the default
 	Operators []Operator `json:"operators"`            // in the order of the plan
-	// Savepoint is the savepoint.Version that the program writes; 0: it is of an earlier release, and writes none.
-	Savepoint int `json:"savepoint,omitempty"`
-	// Points is zero for a program of an earlier release.
-	Points Points `json:"points,omitzero"`
-	// Standbys is set if the program's workers can keep standbys. Those of earlier releases cannot.
-	Standbys bool   `json:"standbys,omitempty"`
-	Edges    []Edge `json:"edges"` // in the order in which the plan numbers their channels
+	Points    Points     `json:"points,omitzero"`
+	Edges     []Edge     `json:"edges"` // in the order in which the plan numbers their channels
 	// Warnings are those of the plan.
 	Warnings []string `json:"warnings,omitempty"`
 	// Changes is what becomes of the state that the program was asked about; see Launch.State. No record keeps it.
@@ -51,7 +48,7 @@ type Operator struct {
 	Display
 }
 
-// A Display is topology.Display. A program of an earlier release has none.
+// A Display is topology.Display.
 type Display struct {
 	Names    []string `json:"display_names,omitempty"`
 	LagUnit  string   `json:"lag_unit,omitempty"`
@@ -85,7 +82,6 @@ type Edge struct {
 // The groupings on which nimbus decides, in the words of package topology.
 const (
 	GroupingAll            = "all"
-	GroupingDirect         = "direct"
 	GroupingLocalOrShuffle = "local or shuffle"
 )
 
@@ -117,20 +113,6 @@ func (s *Spec) Parallelism(changed map[string]int) map[string]int {
 	}
 	maps.Copy(all, changed)
 	return all
-}
-
-// SameProgram reports whether two specs are of the same program, with any numbers of tasks.
-func (s *Spec) SameProgram(other *Spec) bool {
-	if s.Name != other.Name || s.Strategy != other.Strategy || s.Settings != other.Settings || s.FrameSize != other.FrameSize ||
-		len(s.Operators) != len(other.Operators) || len(s.Edges) != len(other.Edges) {
-		return false
-	}
-	for i, o := range s.Operators {
-		if p := other.Operators[i]; o.Name != p.Name || o.Spout != p.Spout || o.System != p.System || o.Log != p.Log {
-			return false
-		}
-	}
-	return true
 }
 
 // maxTasks bounds the number of tasks of a Spec.

@@ -20,6 +20,7 @@ type Change struct {
 	Name     string  // of the topology
 	Record   *Record // nil: it was removed
 	Revision uint64  // of the bucket
+	Upgraded bool    // the bucket has the record in an older format
 }
 
 // A Reader reads decisions.

@@ -28,14 +28,8 @@ func (t *Task) Loading() bool {
 // task may have forgotten marks, which would then count as new tuples.
 func (w Work) Follows(earlier Work) bool { return w.Read >= earlier.Read && w.marks >= earlier.marks }
 
-// ReadSince returns the records that a source has read since earlier counts. A worker of an earlier release counts
-// none, so its emitted tuples stand in.
-func (w Work) ReadSince(earlier Work) uint64 {
-	if w.Read == 0 {
-		return w.EmittedSince(earlier)
-	}
-	return minus(w.Read, earlier.Read)
-}
+// ReadSince returns the records that a source has read since earlier counts.
+func (w Work) ReadSince(earlier Work) uint64 { return minus(w.Read, earlier.Read) }
 
 // ConsumedSince returns the tuples that the task has consumed since earlier counts.
 func (w Work) ConsumedSince(earlier Work) uint64 { return minus(w.Consumed, earlier.Consumed) }

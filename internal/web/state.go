@@ -39,7 +39,7 @@ func (m *moment) steps() (all []stepRow) {
 		}
 		var rows []stepRow
 		for _, t := range m.tasks[o.Name] {
-			for _, s := range stepsOf(t) {
+			for _, s := range t.Steps {
 				at := slices.IndexFunc(rows, func(r stepRow) bool { return r.Step == s.Step })
 				if at < 0 {
 					at, rows = len(rows), append(rows, whole)
@@ -57,12 +57,4 @@ func (m *moment) steps() (all []stepRow) {
 		all = append(all, rows...)
 	}
 	return all
-}
-
-// stepsOf returns the keyed state of a task by step. A worker of an earlier release reports only the sum.
-func stepsOf(t *view.Task) []view.StepState {
-	if len(t.Steps) == 0 && t.StateBytes > 0 {
-		return []view.StepState{{Step: t.Task.Operator, Keys: t.StateKeys, Bytes: t.StateBytes}}
-	}
-	return t.Steps
 }

@@ -22,6 +22,7 @@ import (
 func failedOnDisk(d *cluster.Description) {
 	t := &d.Workers[0].Heartbeat.Tasks[1]
 	t.StateOnDisk, t.StateBytes, t.StateDiskBytes = true, 1<<20, 3<<30
+	t.Steps = []status.StepState{{Step: t.Alias.Operator, Bytes: t.StateBytes}}
 	d.Record.Status, d.Record.Previous = cluster.Failed, new(cluster.Previous)
 	d.Record.Point = new(cluster.Point)
 	d.Record.Point.At = d.Record.Submitted

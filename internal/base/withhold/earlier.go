@@ -2,10 +2,9 @@ package withhold
 
 import "regexp"
 
-// Earlier releases mark no parts. Their records and their workers have these phrases, after which a text is private.
+// Stored records and events may have no marks. They have these phrases, after which a text is private.
 
 // AtTuple precedes a space, perhaps a message id, and then the private part, to the end of the text.
-// A nimbus of an earlier release knows only this mark, so errors that quote a tuple keep it.
 const AtTuple = "could not process tuple"
 
 const (

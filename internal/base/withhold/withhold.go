@@ -7,7 +7,7 @@
 //   - Whoever answers a user calls JSON or Text for the role view, and Reveal for the others.
 //
 // A text may be cut anywhere, for a part that is not closed is private to the end.
-// Earlier releases have other marks, which hold too; see earlier.go. The output of a worker has no
+// Stored texts may have other marks, which hold too; see earlier.go. The output of a worker has no
 // marks, and is private unless log.go lists it.
 package withhold
 

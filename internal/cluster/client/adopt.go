@@ -13,7 +13,7 @@ func (c *Client) Adopt(ctx context.Context, name string) (*cluster.Record, error
 		return nil, cluster.CodeConflict.Errorf("a cluster without credentials runs everybody's programs, " +
 			"so there is nothing to adopt")
 	}
-	d, err := c.keeping(ctx, name)
+	d, err := c.Describe(ctx, name)
 	if err != nil {
 		return nil, err
 	}

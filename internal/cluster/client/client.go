@@ -211,9 +211,6 @@ func (c *Client) Rebalance(ctx context.Context, name string, workers int) (*clus
 	return c.change(ctx, cluster.VerbRebalance, name, cluster.RebalanceRequest{Name: name, Workers: workers})
 }
 
-// rescaleEvery is how often the progress of a Rescale is read.
-const rescaleEvery = 200 * time.Millisecond
-
 // Rescaled gives steps other numbers of tasks, and waits until the topology has them. It calls begins
 // when the change has begun, and doing, which may be nil, with each stage. The handover's result is
 // empty if there was none. If it fails, the topology goes on as before, and the error is a
@@ -221,38 +218,12 @@ const rescaleEvery = 200 * time.Millisecond
 func (c *Client) Rescaled(ctx context.Context, name string, parallel map[string]int, begins func(), doing func(string)) (*Outcome, error) {
 	q := cluster.RebalanceRequest{Name: name, Parallel: parallel, Nonce: rand.Text()}
 	r, err := c.change(ctx, cluster.VerbRebalance, name, q)
-	switch {
-	case err != nil:
-	case r.Handover != nil && r.Handover.Nonce == q.Nonce || r.Handed(q.Nonce) != nil:
-		begins()
-		return c.handed(ctx, r, q.Nonce, doing)
-	case r.Rescale != nil:
-		begins()
-		r, err = c.quiesced(ctx, name, r)
-	}
 	if err != nil {
 		return nil, err
 	}
-	return &Outcome{Record: r}, nil
-}
-
-// quiesced waits for the rescale of a program of an earlier release, which has no handovers.
-func (c *Client) quiesced(ctx context.Context, name string, begun *cluster.Record) (*cluster.Record, error) {
-	for {
-		r, err := c.recordAfter(ctx, rescaleEvery, name)
-		if unavailable(err) || err != nil && ctx.Err() != nil {
-			return nil, &UnknownError{Check: "askback describe " + name, Err: err}
-		} else if err != nil {
-			return nil, err
-		}
-		switch {
-		case r.Rescale != nil:
-		case r.Instance == begun.Rescale.Instance:
-			return r, nil
-		case r.Instance != begun.Instance:
-			return nil, fmt.Errorf("%s was killed meanwhile, and submitted anew", name)
-		default:
-			return nil, &cluster.RequestError{Code: cluster.CodeConflict, Text: name + " goes on as it was: " + r.Reason}
-		}
+	if r.Handover != nil && r.Handover.Nonce == q.Nonce || r.Handed(q.Nonce) != nil {
+		begins()
+		return c.handed(ctx, r, q.Nonce, doing)
 	}
+	return &Outcome{Record: r}, nil
 }

@@ -13,7 +13,6 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
-	"github.com/nats-io/nats.go/micro"
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/client"
@@ -33,7 +32,7 @@ func TestMain(m *testing.M) {
 	switch os.Args[1] {
 	case "chatty":
 		fmt.Println("here I am")
-		spec := cluster.Spec{Name: "words", Plan: 7, Strategy: "backtrack", Operators: []cluster.Operator{{Name: "a", Parallel: 2}}}
+		spec := cluster.Spec{Name: "words", Runtime: cluster.Runtime, Plan: 7, Strategy: "backtrack", Operators: []cluster.Operator{{Name: "a", Parallel: 2}}}
 		text, _ := json.Marshal(spec)
 		fmt.Println(string(text))
 	case "secretive": // it cannot be described without its secret
@@ -42,9 +41,11 @@ func TestMain(m *testing.M) {
 			fmt.Fprintln(os.Stderr, "no secret:", err)
 			os.Exit(1)
 		}
-		spec := cluster.Spec{Name: "words", Plan: 7, Strategy: "backtrack", Operators: []cluster.Operator{{Name: "a", Parallel: 2}}}
+		spec := cluster.Spec{Name: "words", Runtime: cluster.Runtime, Plan: 7, Strategy: "backtrack", Operators: []cluster.Operator{{Name: "a", Parallel: 2}}}
 		text, _ := json.Marshal(spec)
 		fmt.Println(string(text))
+	case "outdated":
+		fmt.Println(`{"name":"words","operators":[{"name":"a","parallel":1}]}`)
 	case "other":
 		fmt.Println("hello world")
 	case "empty":
@@ -94,6 +95,10 @@ func TestSpecOf(t *testing.T) {
 		!strings.HasSuffix(err.Error(), "\nline 99999") || len(err.Error()) > 20<<10 {
 		t.Errorf("the beginning and the end of all errors, and that some are left out: %v", err)
 	}
+	_, err = client.SpecOf(t.Context(), self, []string{"outdated"}, cluster.Launch{})
+	if want := `has runtime "1", and this command has "` + cluster.Runtime; !strings.Contains(fmt.Sprint(err), want) {
+		t.Errorf("a program of another runtime: %v", err)
+	}
 	if _, err := client.SpecOf(t.Context(), "sh", nil, cluster.Launch{}); err == nil || !strings.HasSuffix(err.Error(), "/sh: there is no such file") { // here; it is one of PATH
 		t.Errorf("sh is taken for a program: %v", err)
 	}
@@ -132,7 +137,7 @@ func TestSubmitRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = nc.Subscribe(conn.Subjects().API(cluster.Operate, cluster.VerbSubmit), func(m *nats.Msg) {
-		_ = m.RespondMsg(&nats.Msg{Header: nats.Header{micro.ErrorHeader: {"exists: words"}, micro.ErrorCodeHeader: {string(cluster.CodeConflict)}}})
+		_ = m.RespondMsg(standin.Reply(m, &cluster.RequestError{Code: cluster.CodeConflict, Text: "exists: words"}))
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -69,6 +69,9 @@ func SpecOf(ctx context.Context, path string, args []string, launch cluster.Laun
 	if err := spec.Check(); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
+	if why := cluster.Mismatch(path, spec.Runtime, "this command"); why != "" {
+		return nil, fmt.Errorf("%s: build both with the cluster's release of Askback", why)
+	}
 	return spec, nil
 }
 

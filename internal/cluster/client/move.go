@@ -3,10 +3,14 @@ package client
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/cluster"
 )
+
+// moveEvery is how often the progress of a move is read.
+const moveEvery = 200 * time.Millisecond
 
 // DrainHost has the workers of a supervisor moved away, or lets it have some again. It does not wait for that.
 func (c *Client) DrainHost(ctx context.Context, q cluster.DrainHostRequest) (*cluster.DrainHostReply, error) {
@@ -19,7 +23,7 @@ func (c *Client) AwaitEmpty(ctx context.Context, left *cluster.DrainHostReply, p
 	q := cluster.DrainHostRequest{Name: left.Name, Look: true}
 	for left.Drained && left.Workers > 0 {
 		progress(left)
-		err := retry.Sleep(ctx, rescaleEvery)
+		err := retry.Sleep(ctx, moveEvery)
 		if err == nil {
 			left, err = ask[*cluster.DrainHostReply](ctx, c, cluster.Operate, cluster.VerbDrainHost, q)
 		}
@@ -36,7 +40,7 @@ func (c *Client) AwaitEmpty(ctx context.Context, left *cluster.DrainHostReply, p
 // AwaitMove waits until the tasks of a record that Rebalance has returned have moved, and returns the record then.
 func (c *Client) AwaitMove(ctx context.Context, r *cluster.Record) (_ *cluster.Record, err error) {
 	for name := r.Spec.Name; r.Move == cluster.MoveRebalance; {
-		if r, err = c.recordAfter(ctx, rescaleEvery, name); err != nil {
+		if r, err = c.recordAfter(ctx, moveEvery, name); err != nil {
 			return nil, fmt.Errorf("wait for the tasks of %s to move: %w", name, err)
 		}
 	}

@@ -201,45 +201,19 @@ func TestFollowEvents(t *testing.T) {
 	})
 }
 
-// Rescale waits until the topology is the new instance, or goes on as it was.
-func TestRescale(t *testing.T) {
+// A nimbus that names no runtime checks none, so it may have carried the request out.
+func TestNimbusOfAnotherRuntime(t *testing.T) {
 	natstest.Bubble(t, func(t *testing.T) {
 		s := standin.StartInProcess(t)
-		begun := standin.Description().Record
-		begun.Rescale = &cluster.Rescale{Instance: "words-bbbbbbbb"}
-		s.Answer("askback.api.operate.rebalance", begun)
+		s.Handle("askback.api.*.*", func(m *nats.Msg) { _ = m.Respond([]byte("{}")) })
 		c := dial(t, s, nil)
-		for want, now := range map[string]func(*cluster.Record){
-			"":                           func(r *cluster.Record) { r.Instance = "words-bbbbbbbb" },
-			"goes on as it was: too bad": func(r *cluster.Record) { r.Reason = "too bad" },
-			"submitted anew":             func(r *cluster.Record) { r.Instance = "words-cccccccc" },
-		} {
-			quiescing := 0
-			var calls atomic.Int32
-			d := standin.Description()
-			d.Record.Rescale = begun.Rescale
-			stop := s.AnswerEach("askback.api.view.describe", func() any {
-				if calls.Add(1) < 3 {
-					return d
-				}
-				after := standin.Description()
-				now(&after.Record)
-				return after
-			})
-			done, err := c.Rescaled(t.Context(), "words", map[string]int{"split": 4}, func() { quiescing++ }, nil)
-			var r *cluster.Record
-			if done != nil {
-				r = done.Record
-			}
-			stop()
-			switch {
-			case want == "" && (err != nil || r.Instance != "words-bbbbbbbb"):
-				t.Errorf("%+v, %v", r, err)
-			case want != "" && (err == nil || !strings.Contains(err.Error(), want)):
-				t.Errorf("%v, want something with %q", err, want)
-			case quiescing != 1 || calls.Load() != 3:
-				t.Errorf("notified %d times, asked %d times", quiescing, calls.Load())
-			}
+		want := `nimbus has runtime "1", and this command has "` + cluster.Runtime + `": use the same release`
+		if _, err := c.List(t.Context()); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("list: %v", err)
+		}
+		_, err := c.Kill(t.Context(), "words", 0)
+		if !errors.As(err, new(*UnknownError)) || !strings.Contains(err.Error(), want) {
+			t.Errorf("kill: %v", err)
 		}
 	})
 }

@@ -14,7 +14,7 @@ import (
 // Nimbus waits for no client, so a dry run comes first. The restore follows only if proceed returns
 // true for its outcome; otherwise that outcome is the result.
 func (c *Client) Restore(ctx context.Context, r *cluster.Record, s Submission, choices savepoint.Choices, proceed func(dry *Outcome) bool, doing func(string)) (*Outcome, error) {
-	if err := r.Restorable(); err != nil { // a nimbus of an earlier release would take it for an upgrade
+	if err := r.Restorable(); err != nil { // before the program is run and uploaded
 		return nil, err
 	}
 	m := &Move{s: s}

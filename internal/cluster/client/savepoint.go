@@ -39,7 +39,7 @@ func (c *Client) Savepoint(ctx context.Context, s Saving) (m *savepoint.Manifest
 			return nil, nil, err
 		}
 	}
-	q := cluster.SavepointRequest{Name: s.Name, Stop: s.Stop, Dest: string(s.File), Nonce: rand.Text(), Confirms: true, Every: s.Every}
+	q := cluster.SavepointRequest{Name: s.Name, Stop: s.Stop, Dest: string(s.File), Nonce: rand.Text(), Every: s.Every}
 	r, err := c.beginSavepoint(ctx, &q)
 	begun := err == nil
 	if begun {
@@ -62,7 +62,7 @@ func (c *Client) Savepoint(ctx context.Context, s Saving) (m *savepoint.Manifest
 		m, err = s.File.Write(ctx, blocks)
 	}
 	c.drop(ctx, blocks.store) // first: the record may need its room
-	if done.Unconfirmed {     // else nimbus is of an earlier release
+	if done.Unconfirmed {
 		c.endSavepoint(ctx, &q, err)
 	}
 	return m, done, err

@@ -3,8 +3,6 @@ package client
 import (
 	"context"
 	"crypto/rand"
-	"errors"
-	"fmt"
 
 	"github.com/askback/askback/internal/cluster"
 )
@@ -17,9 +15,6 @@ func (c *Client) Scrub(ctx context.Context, name string, doing func(string)) (*O
 	}
 	q := cluster.ScrubRequest{Name: name, Nonce: rand.Text()}
 	r, err := c.change(ctx, cluster.VerbScrub, name, q)
-	if errors.Is(err, cluster.ErrNoNimbus) {
-		return nil, fmt.Errorf("%w; a nimbus of an earlier release knows no scrub: upgrade it", err)
-	}
 	if err != nil {
 		return nil, err
 	}

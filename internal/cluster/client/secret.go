@@ -26,12 +26,6 @@ func (s *Submission) keepSecrets(d *cluster.Description) {
 		return
 	}
 	text := "it keeps its secrets: " + strings.Join(s.kept, ", ") + " (the plan is made with placeholders for them)"
-	if !d.Keeps {
-		text = "warning: nimbus or a supervisor is of an earlier release, so the job loses the secrets that you " +
-			"do not give again: " +
-			strings.Join(s.kept, ", ")
-		s.kept = nil
-	}
 	if s.Tell != nil {
 		s.Tell(text)
 	}
@@ -68,7 +62,7 @@ func (c *Client) ChangeSecrets(
 	if err != nil {
 		return nil, err
 	}
-	d, err := c.keeping(ctx, s.Name)
+	d, err := c.Describe(ctx, s.Name)
 	if err != nil {
 		return nil, err
 	}
@@ -149,7 +143,7 @@ func troubleOf(d *cluster.Description) string {
 // Reseal seals the secrets of a topology for a public key, unless they are. It reports whether it did. No worker
 // restarts.
 func (c *Client) Reseal(ctx context.Context, name string, opener *secret.Opener, public string) (bool, error) {
-	d, err := c.keeping(ctx, name)
+	d, err := c.Describe(ctx, name)
 	if err != nil {
 		return false, err
 	}
@@ -172,16 +166,6 @@ func (c *Client) Reseal(ctx context.Context, name string, opener *secret.Opener,
 	}
 	_, err = c.change(ctx, cluster.VerbSecret, name, q)
 	return err == nil, err
-}
-
-// keeping describes a topology, or returns an error if the cluster cannot take a request about its keys.
-func (c *Client) keeping(ctx context.Context, name string) (*cluster.Description, error) {
-	d, err := c.Describe(ctx, name)
-	if err == nil && !d.Keeps {
-		return nil, cluster.CodeConflict.Errorf("nimbus or a supervisor is of an earlier release: start it with "+
-			"this one, or give the program and its secrets to \"askback upgrade %s\"", name)
-	}
-	return d, err
 }
 
 // box seals and signs secrets that come without a program.

@@ -51,11 +51,10 @@ func (c *Client) PlanUpgrade(ctx context.Context, s Submission, choices savepoin
 	}
 	s.Resume, s.move.Upgrade, s.move.Choices = true, true, choices
 	s.keepSecrets(d)
-	m := &Move{s: s, state: state}
+	m := &Move{s: s, state: state, Blind: blind}
 	if err := m.describe(ctx); err != nil {
 		return nil, err
 	}
-	m.Blind = cmp.Or(blind, m.Blind)
 	if err := m.keep(ctx, &d.Record); err != nil {
 		return nil, err
 	}
@@ -106,16 +105,13 @@ func PlanStart(ctx context.Context, s Submission, from savepoint.File, choices s
 	if err := m.describe(ctx); err != nil {
 		return nil, err
 	}
-	return m, m.Blind
+	return m, nil
 }
 
 func (m *Move) describe(ctx context.Context) error {
 	q := &m.s.move
 	if err := m.s.describe(ctx, cluster.Launch{Parallel: q.Parallel, Rescaled: q.Rescaled, State: m.state, Choices: q.Choices}); err != nil {
 		return err
-	}
-	if m.s.spec.Savepoint == 0 {
-		m.Blind = &cluster.RequestError{Code: cluster.CodeConflict, Text: m.s.Path + " was built with a release of Askback that has no savepoints, so no state can move to it: build it with this one"}
 	}
 	m.Changes = m.s.spec.Changes
 	return nil

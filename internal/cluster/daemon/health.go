@@ -77,7 +77,10 @@ func clusterOf(n *nimbus.Nimbus) func() metrics.Cluster {
 
 // well reports whether askback list shows nothing that keeps a topology from its work.
 func well(t view.Summary) bool {
-	return len(t.Problems) == 0 && t.Shortage == "" && t.Failure == nil && t.Status != cluster.Failed && (t.TaskLog == nil || !t.TaskLog.Full)
+	if t.Status == cluster.Failed || t.Status == cluster.Waiting {
+		return false
+	}
+	return len(t.Problems) == 0 && t.Shortage == "" && t.Failure == nil && (t.TaskLog == nil || !t.TaskLog.Full)
 }
 
 func supervisorMetrics(s *supervisor.Supervisor) http.Handler {

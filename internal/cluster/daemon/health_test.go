@@ -153,6 +153,7 @@ func submit(t *testing.T, url string) {
 	defer cancel()
 	_, err = natscluster.Request[cluster.Record](ctx, nc, natscluster.Subjects(natscluster.DefaultPrefix).API(cluster.Operate, cluster.VerbSubmit), cluster.SubmitRequest{
 		Spec: cluster.Spec{
+			Runtime:   cluster.Runtime,
 			Name:      "words",
 			Operators: []cluster.Operator{{Name: "lines", Spout: true, Parallel: 1}},
 		},

@@ -16,6 +16,7 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/follow"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/stored/upgrade"
 	"github.com/askback/askback/internal/transport/natscheck"
 	"github.com/askback/askback/msgid"
 )
@@ -174,10 +175,11 @@ func change(e entry) (cluster.Change, error) {
 	if e.gone {
 		return c, nil
 	}
-	if err := cmp.Or(e.checkFormat(), checkRecord0(c.Name, e.data)); err != nil {
+	upgraded, err := upgrade.Record(c.Name, e.data)
+	if err := cmp.Or(e.checkFormat(), err); err != nil {
 		return cluster.Change{}, err
 	}
-	c.Record = &cluster.Record{}
+	c.Record, c.Upgraded = &cluster.Record{}, upgraded
 	if err := cmp.Or(json.Unmarshal(e.data, c.Record), c.Record.Check(c.Name)); err != nil {
 		return cluster.Change{}, damaged(e.key, err)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/stored/upgrade"
 	"github.com/askback/askback/msgid"
 )
 
@@ -138,7 +139,7 @@ func readEvents(ctx context.Context, nc *nats.Conn, p Subjects, of string, limit
 	total := 0
 	_, err := readStream(ctx, nc, p.Events(), p.Event(of), 0, tryTimeout, func(m message) error {
 		var e cluster.Event
-		if json.Unmarshal(m.data, &e) != nil {
+		if data, err := upgrade.Event(m.data); err != nil || json.Unmarshal(data, &e) != nil {
 			return nil // a worker may write anything there
 		}
 		found, bytes, total = append(found, e), append(bytes, len(m.data)), total+len(m.data)

@@ -131,29 +131,16 @@ func (l *Leadership) Close() error {
 	return err
 }
 
-// parkingFormat is the first stored format whose nimbus and supervisor know parking.
-const parkingFormat = 7
-
-// keptFormat is the first whose nimbus and supervisor know cluster.Kept.
-const keptFormat = 8
-
 // PutRecord implements Writer. It sets the record's Epoch.
 func (l *Leadership) PutRecord(ctx context.Context, r *cluster.Record) (uint64, error) {
 	if err := r.Instance.Check(); err != nil {
 		return 0, err
 	}
 	r.Epoch = l.holder.Epoch
-	format := stored.Format
-	if r.UsesParking() {
-		format = max(format, parkingFormat)
-	}
-	if r.UsesKept() {
-		format = max(format, keptFormat)
-	}
 	return l.put(ctx, recordKey+r.Instance.Name(), struct {
 		*cluster.Record
 		Format int `json:"format"` // see checkFormat
-	}{r, format})
+	}{r, stored.Format})
 }
 
 // DeleteRecord implements Writer.

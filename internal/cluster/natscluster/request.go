@@ -27,14 +27,37 @@ const (
 // is a cluster.RequestError; one of CodeUnavailable is repeated too. If it gives up on a request that a nimbus may have
 // received, the error is also cluster.ErrMayBeDone.
 func Request[Answer any](ctx context.Context, nc *nats.Conn, subject string, question any) (answer Answer, err error) {
-	return RequestAs[Answer](ctx, nc, &User{}, subject, question)
+	return request[Answer](ctx, nc, nil, subject, question)
 }
 
 // UserHeader is the header of a request that holds the JWT of its user, for the name: the subject proves the key.
 const UserHeader = "Askback-User"
 
-// RequestAs is Request for a user.
-func RequestAs[Answer any](ctx context.Context, nc *nats.Conn, u *User, subject string, question any) (answer Answer, err error) {
+// RuntimeHeader is the header of each request and answer that holds the cluster.Runtime of its sender.
+const RuntimeHeader = "Askback-Runtime"
+
+// RequestAs is Request for a user. It rejects the answer of a nimbus of another runtime.
+func RequestAs[Answer any](ctx context.Context, nc *nats.Conn, u *User, subject string, question any) (Answer, error) {
+	return request[Answer](ctx, nc, u, subject, question)
+}
+
+// OtherRuntime returns the refusal of a user's command if the runtimes of the command and of nimbus differ; else nil.
+// One of them is the peer that has sent the header, the other is self.
+func OtherRuntime(peer string, h nats.Header, self string) error {
+	if why := cluster.Mismatch(peer, h.Get(RuntimeHeader), self); why != "" {
+		return cluster.CodeConflict.Errorf("%s: use the same release of Askback for both", why)
+	}
+	return nil
+}
+
+// request implements Request, and RequestAs unless u is nil.
+func request[Answer any](
+	ctx context.Context, nc *nats.Conn, u *User, subject string, question any,
+) (answer Answer, err error) {
+	header := nats.Header{RuntimeHeader: {cluster.Runtime}}
+	if u != nil && u.JWT() != "" {
+		header.Set(UserHeader, u.JWT())
+	}
 	body, err := json.Marshal(question)
 	if err != nil {
 		return answer, fmt.Errorf("request %s: %w", subject, err)
@@ -49,11 +72,7 @@ func RequestAs[Answer any](ctx context.Context, nc *nats.Conn, u *User, subject 
 	open := 0                         // copies of which the outcome is not known
 	timeout := minReplyTimeout
 	for pause := 20 * time.Millisecond; ; pause = min(2*pause, minReplyTimeout) {
-		m := &nats.Msg{Subject: subject, Reply: inbox, Data: body}
-		if token := u.JWT(); token != "" {
-			m.Header = nats.Header{UserHeader: {token}}
-		}
-		err = nc.PublishMsg(m)
+		err = nc.PublishMsg(&nats.Msg{Subject: subject, Reply: inbox, Header: header, Data: body})
 		if errors.Is(err, nats.ErrConnectionClosed) || errors.Is(err, nats.ErrMaxPayload) {
 			return answer, fmt.Errorf("request %s: %w", subject, err)
 		}
@@ -66,7 +85,14 @@ func RequestAs[Answer any](ctx context.Context, nc *nats.Conn, u *User, subject 
 			} else if errors.Is(err, nats.ErrNoResponders) {
 				open--
 			} else if err == nil {
-				if err = ReplyError(reply); err == nil {
+				err = ReplyError(reply)
+				if other := OtherRuntime("nimbus", reply.Header, "this command"); u != nil && other != nil {
+					if err == nil { // that nimbus has not checked the request
+						other = mayBeDone{other}
+					}
+					return answer, other
+				}
+				if err == nil {
 					answer, err = ReadReply[Answer](reply)
 					if err != nil {
 						err = fmt.Errorf("request %s: %w", subject, err)
@@ -122,6 +148,7 @@ func Reply(nc *nats.Conn, to string, value any, err error) error {
 		return nil
 	}
 	m := nats.NewMsg(to)
+	m.Header.Set(RuntimeHeader, cluster.Runtime)
 	if err == nil {
 		m.Data, err = json.Marshal(value)
 	}

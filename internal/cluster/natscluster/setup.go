@@ -35,7 +35,8 @@ const bestReplicas = 3
 // Setup makes the bucket of records, the object store of artefacts and the stream of events, unless they exist. They get
 // that many replicas; 0 is three if the NATS cluster has room for them, and one otherwise. A stream with fewer gets more
 // when that is possible, so Setup may be repeated. It waits for a cluster that is not ready yet until ctx ends.
-// It fails at once with stored.ErrNewer, ErrFormat0, and a *natscheck.ConfigError for a stream that would lose data.
+// It stamps streams of an older format, so that no nimbus of that format takes the lead afterwards.
+// It fails at once with an OtherFormat, and with a *natscheck.ConfigError for a stream that would lose data.
 func Setup(ctx context.Context, nc *nats.Conn, p Subjects, replicas int) error {
 	if err := cluster.CheckName("prefix", string(p), maxPrefix); err != nil {
 		return err
@@ -154,6 +155,9 @@ func (k streamConfig) attempt(ctx context.Context, js jetstream.JetStream, repli
 		return err
 	}
 	if err := natscheck.Config(s.CachedInfo().Config, k.want); err != nil {
+		return err
+	}
+	if s, err = stamp(ctx, js, s); err != nil {
 		return err
 	}
 	return k.update(ctx, js, s.CachedInfo(), want, replicas == 0)

@@ -2,18 +2,23 @@ package nimbus_test
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/askback/askback/internal/checkpoint/natslog"
+	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/nimbus"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/stored/upgrade"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/natstest"
 )
@@ -43,7 +48,7 @@ func TestBucketsOfOtherFormats(t *testing.T) {
 	}{
 		"newer bucket":       {newer, record1, stored.ErrNewer, "format " + next, false},
 		"newer record":       {func(*jetstream.StreamConfig) {}, `{"format":` + next + `}`, stored.ErrNewer, "topology.words", true},
-		"format 0":           {format0, fmt.Sprintf(record0, "active"), natscluster.ErrFormat0, "topology words", false},
+		"format 0":           {format0, fmt.Sprintf(record0, "active"), upgrade.ErrCluster0, "topology words", false},
 		"format 0 completed": {format0, fmt.Sprintf(record0, "completed"), nil, "", true},
 		"taken over by 0.1":  {format0, record1, nil, "", true},
 	} {
@@ -93,6 +98,75 @@ func TestBucketStampedWhileStandingBy(t *testing.T) {
 		must.Do(t, leader.Close())
 		if err := <-ended; !errors.Is(err, stored.ErrNewer) {
 			t.Errorf("Run: %v", err)
+		}
+	})
+}
+
+// Nimbus stamps what an older format has stored, and a job of that format waits for a program of this runtime.
+func TestOlderStoreIsUpgraded(t *testing.T) {
+	natstest.Bubble(t, func(t *testing.T) {
+		s, ctx := newSite(t), t.Context()
+		js := must.Get(jetstream.New(s.nc))
+		const instance = "words-0a1b2c3d"
+		log := must.Get(natslog.Open(ctx, s.nc, natslog.Options{Prefix: string(s.p), Topology: instance}))
+		streams := []string{"KV_" + s.p.Bucket(), "OBJ_" + s.p.Artefacts(), s.p.Events(), log.Stream()}
+		for _, name := range streams {
+			config := must.Get(js.Stream(ctx, name)).CachedInfo().Config
+			config.Metadata[stored.Key] = "6"
+			must.Get(js.UpdateStream(ctx, config))
+		}
+		q := s.request("words", "rebuilt")
+		q.Spec.Versions = []cluster.Version{{Format: stored.Format}, {Format: 8}}
+		old := cluster.Record{Instance: instance, Spec: q.Spec, Status: cluster.Active, Workers: 1, Durability: "process"}
+		old.Spec.Runtime = ""
+		text := strings.Replace(string(must.Get(json.Marshal(old))), "{", `{"format":6,"rescale":{"since":null},`, 1)
+		key := "$KV." + s.p.Bucket() + ".topology.words"
+		must.Get(js.Publish(ctx, key, []byte(text)))
+
+		s.nimbus("n-1", unhurried)
+		s.until("the record is written again", func() bool {
+			text = string(must.Get(must.Get(js.Stream(ctx, streams[0])).GetLastMsgForSubject(ctx, key)).Data)
+			return strings.Contains(text, fmt.Sprint(`"format":`, stored.Format, "}"))
+		})
+		if d := must.Get(s.describe("words")); d.Record.Status != cluster.Waiting || strings.Contains(text, "rescale") {
+			t.Errorf("it is %s, and stored as %s", d.Record.Status, text)
+		}
+		q.Resume = true
+		if r := must.Get(ask[cluster.Record](s, cluster.Operate, cluster.VerbSubmit, q)); r.Written.Format != 8 {
+			t.Errorf("its log has the rules of %+v", r.Written)
+		}
+		for _, name := range streams {
+			stamp := must.Get(js.Stream(ctx, name)).CachedInfo().Config.Metadata[stored.Key]
+			if stored.FormatOf(stamp) != stored.Format {
+				t.Errorf("stream %s has the stamp %q", name, stamp)
+			}
+		}
+	})
+}
+
+func TestOtherRuntimesAreRefused(t *testing.T) {
+	natstest.Bubble(t, func(t *testing.T) {
+		s := newSite(t)
+		s.nimbus("n-1", unhurried)
+		s.untilLeads("n-1")
+		s.submit("words")
+		kill := s.p.API(cluster.Operate, cluster.VerbKill)
+		err := natscluster.ReplyError(must.Get(s.nc.Request(kill, []byte(`{"name":"words"}`), timeout)))
+		want := `this command has runtime "1", and nimbus has "` + cluster.Runtime + `": use the same release`
+		if _, gone := s.describe("words"); !strings.Contains(fmt.Sprint(err), want) || gone != nil {
+			t.Errorf("a command that names no runtime: %v; its topology: %v", err, gone)
+		}
+
+		// The supervisor has joined an earlier nimbus, and still runs.
+		host := cluster.Host{Name: "a", Slots: 2, Runtime: cluster.Runtime}
+		must.Get(natscluster.Request[cluster.JoinReply](t.Context(), s.nc, s.p.HostAPI("a", cluster.VerbJoin), host))
+		state := func(runtime string) string {
+			say(s.nc, s.p.HostHeartbeat("a"), cluster.HostHeartbeat{Name: "a", Runtime: runtime})
+			synctest.Wait()
+			return s.untilLeads("n-1").Hosts[0].State
+		}
+		if other, same := state("1"), state(cluster.Runtime); other != "silent" || same != "up" {
+			t.Errorf("a supervisor is %s with another runtime, and %s with the same", other, same)
 		}
 	})
 }

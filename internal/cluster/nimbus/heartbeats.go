@@ -15,7 +15,8 @@ import (
 	"github.com/askback/askback/msgid"
 )
 
-// onHostHeartbeat enqueues a supervisor's heartbeat. It drops one whose subject is another supervisor's.
+// onHostHeartbeat enqueues a supervisor's heartbeat. It drops one whose subject is another supervisor's, and one of
+// another runtime: that supervisor counts as silent, and gets no tasks.
 func (t *term) onHostHeartbeat(m *nats.Msg) {
 	at, b := time.Now(), &cluster.HostHeartbeat{}
 	if k, ok := keepalive(m); ok {
@@ -24,6 +25,9 @@ func (t *term) onHostHeartbeat(m *nats.Msg) {
 		return
 	}
 	if natscluster.FromStream(m) || json.Unmarshal(m.Data, b) != nil || !msgid.ValidName(b.Name) || m.Subject != t.subjects.HostHeartbeat(b.Name) {
+		return
+	}
+	if b.Runtime != cluster.Runtime {
 		return
 	}
 	t.enqueueHeartbeat(m.Subject, false, func() { t.Core.HostHeartbeat(at, b); t.lookSoon() })
@@ -40,7 +44,10 @@ func (t *term) onWorkerHeartbeat(m *nats.Msg) {
 	if natscluster.FromStream(m) || json.Unmarshal(m.Data, b) != nil || b.Slot.Check() != nil || m.Subject != t.subjects.WorkerHeartbeat(b.Slot) {
 		return
 	}
-	b.Mark()
+	if b.Runtime != cluster.Runtime {
+		t.enqueueHeartbeat(m.Subject, false, func() { t.Core.ForeignHeartbeat(b) })
+		return
+	}
 	t.enqueueHeartbeat(m.Subject, false, func() { t.Core.WorkerHeartbeat(at, b); t.lookSoon() })
 }
 

@@ -72,10 +72,10 @@ func TestHeartbeatsOnTheirOwnSubject(t *testing.T) {
 			m.Header.Set("Nats-Stream", "KV_other")
 		}
 		if test.host != "" {
-			m.Data, _ = json.Marshal(cluster.HostHeartbeat{Name: test.host})
+			m.Data, _ = json.Marshal(cluster.HostHeartbeat{Name: test.host, Runtime: cluster.Runtime})
 			queue.onHostHeartbeat(m)
 		} else {
-			m.Data, _ = json.Marshal(cluster.Heartbeat{Slot: test.slot})
+			m.Data, _ = json.Marshal(cluster.Heartbeat{Slot: test.slot, Runtime: cluster.Runtime})
 			queue.onWorkerHeartbeat(m)
 		}
 		if got := len(queue.heartbeats.subjects) == 1; got != test.counts {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -80,7 +81,11 @@ func (t *term) makeJournal(ctx context.Context, owner string, q *cluster.Journal
 	c.Metadata[logOwnerKey], c.Metadata[journalKey] = string(t.subjects), owner
 	i := slices.IndexFunc(all, func(s *jetstream.StreamInfo) bool { return s.Config.Name == a.Stream })
 	if i >= 0 {
+		if err := natscluster.Stamp(ctx, t.js, a.Stream); err != nil {
+			return err
+		}
 		c, held = all[i].Config, int64(all[i].State.Bytes)
+		maps.Copy(c.Metadata, stored.Metadata()) // or an update would lower the stamp again
 	} else if len(all) >= maxJournals {
 		return cluster.CodeConflict.Errorf("job %s has %d journals: give further webhooks a Conn", owner, len(all))
 	}

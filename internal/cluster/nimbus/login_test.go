@@ -82,7 +82,7 @@ func TestJoin(t *testing.T) {
 			return err
 		}
 		for what, err := range map[string]error{
-			`supervisor "b" has runtime "2", and this nimbus has "1"`: join("b", cluster.Host{Name: "b", Runtime: "2"}),
+			`supervisor "b" has runtime "1", and this nimbus has "2"`: join("b", cluster.Host{Name: "b", Runtime: "1"}),
 			"run by another process already":                          join("a", cluster.Host{Name: "a", Slots: 1, Runtime: cluster.Runtime, Started: a.started.Add(time.Second)}),
 			"each asks for itself":                                    join("b", cluster.Host{Name: "a", Runtime: cluster.Runtime}),
 		} {

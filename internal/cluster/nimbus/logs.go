@@ -133,6 +133,19 @@ func (t *term) makeLog(ctx context.Context, i cluster.Instance, d natslog.Durabi
 	return nil
 }
 
+// stampLog raises the format of a log before the tasks of another program write to it.
+func (t *term) stampLog(ctx context.Context, i cluster.Instance) error {
+	t.editing.Lock()
+	defer t.editing.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, logTimeout)
+	defer cancel()
+	err := natscluster.Stamp(ctx, t.js, natslog.StreamName(string(t.subjects), string(i)))
+	if errors.Is(err, jetstream.ErrStreamNotFound) { // restoreLogs makes it, with its stamp
+		return nil
+	}
+	return err
+}
+
 // taskLog gives the log of a topology another room, and then notes it in the record: its tasks go on if the log was full.
 func (t *term) taskLog(ctx context.Context, who sender, q *cluster.TaskLogRequest, r reply) error {
 	_, record, err := t.Core.TaskLog(time.Now(), q) // checks the request; the decision is made below

@@ -63,9 +63,6 @@ func (t *term) explain(ctx context.Context, _ sender, q *cluster.ExplainRequest,
 			before, err = natscluster.ReadEvents(ctx, t.nc, t.subjects, string(earlier[i]), max(0, q.Limit-len(events)))
 			events = append(before, events...)
 		}
-		for i := range events {
-			events[i].Mark()
-		}
 		if err == nil {
 			instances := append([]cluster.Instance{cluster.Instance(of)}, earlier...)
 			events, err = natscluster.WithReads(ctx, t.nc, t.subjects, events, instances, q.Limit)

@@ -44,7 +44,7 @@ func TestSavepointLeavesRoom(t *testing.T) {
 		s.host("a")
 		s.untilHosts(1)
 		q := s.request("words", "n-words")
-		q.Spec.Strategy, q.Spec.Savepoint = "backtrack", savepoint.Version
+		q.Spec.Strategy, q.Spec.Operators[0].Log = "backtrack", true
 		r := must.Get(ask[cluster.Record](s, cluster.Operate, cluster.VerbSubmit, q))
 		must.Get(ask[cluster.Record](s, cluster.Operate, cluster.VerbSavepoint, cluster.SavepointRequest{Name: "words", Nonce: "n"}))
 		var all []natsstore.Info

@@ -118,7 +118,7 @@ func TestSecured(t *testing.T) {
 	if again, err := natscluster.Request[cluster.LoginReply](ctx, worker, s.p.WorkerAPI(slot, cluster.VerbRenew), cluster.LoginRequest{Slot: slot, Key: key}); err != nil || again.JWT == "" {
 		t.Errorf("renew: %v", err)
 	}
-	say(worker, s.p.WorkerHeartbeat(slot), cluster.Heartbeat{Slot: slot, PID: 4711})
+	say(worker, s.p.WorkerHeartbeat(slot), cluster.Heartbeat{Slot: slot, PID: 4711, Runtime: cluster.Runtime})
 	s.until("its heartbeat arrives", func() bool {
 		d, err := s.describe("words")
 		return err == nil && d.Workers[0].Heartbeat != nil && d.Workers[0].Heartbeat.PID == 4711

@@ -175,12 +175,17 @@ func handle[Q any](t *term, most int, decide decision[Q]) micro.Handler {
 		if strings.HasPrefix(req.Subject(), t.subjects.API(cluster.View, "")) {
 			r.withholds = !t.cfg.Trust.ReadsState(r.to, req.Headers().Get(natscluster.UserHeader))
 		}
+		who, lane := t.senderOf(req), ""
+		other := natscluster.OtherRuntime("this command", nats.Header(req.Headers()), "nimbus")
+		if len(who) == 2 && other != nil { // a supervisor is refused when it joins, and so gets no workers
+			r.send(nil, other)
+			return
+		}
 		q := new(Q)
 		if err := read(req.Data(), most, q); err != nil {
 			r.send(nil, err)
 			return
 		}
-		who, lane := t.senderOf(req), ""
 		if len(who) == 2 && t.cfg.Trust.IsRevoked(who.key()) { // its server has not taken the revocation over yet
 			r.send(nil, cluster.CodeConflict.Errorf("the credentials of %s are revoked", who.name()))
 			return

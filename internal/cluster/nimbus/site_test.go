@@ -225,7 +225,7 @@ func (h *host) become(state status.State) {
 func (h *host) heartbeat(nc *nats.Conn, p natscluster.Subjects) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	say(nc, p.HostHeartbeat(h.name), cluster.HostHeartbeat{Name: h.name, Runtime: cluster.Runtime, Started: h.started, Handovers: true})
+	say(nc, p.HostHeartbeat(h.name), cluster.HostHeartbeat{Name: h.name, Runtime: cluster.Runtime, Started: h.started})
 	for _, c := range h.records {
 		for i := range c.Record.Placement {
 			placed := &c.Record.Placement[i]
@@ -270,6 +270,7 @@ func (s *site) request(name, nonce string) cluster.SubmitRequest {
 	return cluster.SubmitRequest{
 		Spec: cluster.Spec{
 			Name:      name,
+			Runtime:   cluster.Runtime,
 			Operators: []cluster.Operator{{Name: "lines", Spout: true, Parallel: 2}, {Name: "count", Parallel: 2, Log: true}},
 			Edges:     []cluster.Edge{{From: "lines", To: "count", Grouping: "group by", Targets: 2}},
 		},

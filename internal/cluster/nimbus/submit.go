@@ -41,7 +41,7 @@ func (t *term) prepareAsync(ctx context.Context, s *core.Submission) bool {
 	}) == nil
 }
 
-// prepare verifies the program, and makes the log unless the topology has one.
+// prepare verifies the program, and makes the log, or stamps the one that the topology has.
 func (t *term) prepare(ctx context.Context, s *core.Submission) error {
 	ctx, cancel := context.WithTimeout(ctx, prepareTimeout)
 	defer cancel()
@@ -49,7 +49,7 @@ func (t *term) prepare(ctx context.Context, s *core.Submission) error {
 		return err
 	}
 	if s.Request.Resume {
-		return nil
+		return unavailable(t.stampLog(ctx, s.Instance))
 	}
 	if t.full() { // the record would be refused, and each try would leave a log behind
 		return unavailable(errors.New(t.fullStore(ctx, t.js)))

@@ -47,7 +47,9 @@ func TestFailingTupleNeedsRole(t *testing.T) {
 		return string(must.Get(ask[json.RawMessage](s, cluster.View, verb, cluster.NameRequest{Name: "words"})))
 	}
 	s.until("it has failed", func() bool {
-		say(worker, s.p.WorkerHeartbeat(slot), cluster.Heartbeat{Slot: slot, PID: 1, Revision: 1 << 40, Tasks: []status.Task{failed}})
+		say(worker, s.p.WorkerHeartbeat(slot), cluster.Heartbeat{
+			Slot: slot, PID: 1, Runtime: cluster.Runtime, Revision: 1 << 40, Tasks: []status.Task{failed},
+		})
 		return strings.Contains(answer(cluster.VerbExplain), "could not process")
 	})
 	for role, sees := range map[string]bool{"view": false, "operate": true, "admin": true} {

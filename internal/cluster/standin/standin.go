@@ -14,6 +14,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/transport/natschan/embed"
 )
 
@@ -101,6 +102,7 @@ func (c *Cluster) Handle(subject string, f func(m *nats.Msg)) (stop func()) {
 // Reply returns the answer to a request.
 func Reply(m *nats.Msg, with any) *nats.Msg {
 	reply := nats.NewMsg(m.Reply)
+	reply.Header.Set(natscluster.RuntimeHeader, cluster.Runtime)
 	if refused, ok := with.(*cluster.RequestError); ok {
 		reply.Header.Set(micro.ErrorHeader, refused.Text)
 		reply.Header.Set(micro.ErrorCodeHeader, string(refused.Code))

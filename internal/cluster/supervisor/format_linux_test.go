@@ -12,6 +12,7 @@ import (
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/standin"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/stored/upgrade"
 	"github.com/askback/askback/internal/testkit/must"
 )
 
@@ -42,8 +43,8 @@ func TestNewerDirectory(t *testing.T) {
 
 func TestRecordsOfOtherFormats(t *testing.T) {
 	for want, record := range map[error]string{
-		stored.ErrNewer:        fmt.Sprintf(`{"format":%d}`, stored.Format+1),
-		natscluster.ErrFormat0: `{"status":"active","spec":{"settings":{"SoftBound":0}}}`,
+		stored.ErrNewer:     fmt.Sprintf(`{"format":%d}`, stored.Format+1),
+		upgrade.ErrCluster0: `{"status":"active","spec":{"settings":{"SoftBound":0}}}`,
 	} {
 		c, p := standin.Start(t), natscluster.Subjects(natscluster.DefaultPrefix)
 		must.Do(t, natscluster.Setup(t.Context(), c.Conn(), p, 1))

@@ -51,9 +51,10 @@ func (s *Supervisor) sendKeepalives(ctx context.Context) {
 }
 
 func (s *Supervisor) heartbeat() *cluster.HostHeartbeat {
-	b := &cluster.HostHeartbeat{Name: s.cfg.Name, Runtime: cluster.Runtime, Started: s.started, Workers: []cluster.Process{}, Handovers: true, Standbys: true, Parks: true}
-	b.Keeps, b.SecretsKeys, b.Expiries = true, s.keys.secretsKeys(), s.Expiries()
-	b.Scrubs = true
+	b := &cluster.HostHeartbeat{
+		Name: s.cfg.Name, Runtime: cluster.Runtime, Started: s.started, Workers: []cluster.Process{},
+		SecretsKeys: s.keys.secretsKeys(), Expiries: s.Expiries(),
+	}
 	for _, w := range s.workers() {
 		b.Workers = append(b.Workers, *w.Process)
 	}

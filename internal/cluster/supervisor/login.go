@@ -15,10 +15,9 @@ import (
 // A login is a worker's NATS user, with the tasks and time that it is for. It is kept on disk, so that the worker can
 // be started again while no nimbus answers.
 type login struct {
-	JWT    string `json:"jwt,omitempty"`
-	Seed   string `json:"seed,omitempty"`
-	Key    string `json:"key"`
-	SHA256 string `json:"sha256,omitempty"` // of the program that the slot had then
+	JWT  string `json:"jwt,omitempty"`
+	Seed string `json:"seed,omitempty"`
+	Key  string `json:"key"`
 	core.Login
 }
 
@@ -44,7 +43,7 @@ const loginTimeout = 5 * time.Second
 func (s *Supervisor) askLogin(ctx context.Context, slot cluster.WorkerSlot, w *core.Desired, old *login) (*login, error) {
 	ctx, cancel := context.WithTimeout(ctx, loginTimeout)
 	defer cancel()
-	l := &login{SHA256: w.Record.Artefact.SHA256, Login: core.Login{Tasks: w.Tasks(), Issued: time.Now()}}
+	l := &login{Login: core.Login{Tasks: w.Tasks(), Issued: time.Now()}}
 	if old != nil {
 		l.Seed, l.Key = old.Seed, old.Key
 	} else {

@@ -29,11 +29,6 @@ func (s *Supervisor) prepare(ctx context.Context, m *workerManager, w *core.Desi
 	}
 	if p.login = old; !old.covers(w, time.Now()) {
 		p.login, p.err = s.askLogin(ctx, m.slot, w, old)
-	} else if w.Record.Spec.Standbys && old.SHA256 != a.SHA256 {
-		// A nimbus of an earlier release may have issued it, without the permission to store files of state.
-		if l, err := s.askLogin(ctx, m.slot, w, old); err == nil {
-			p.login = l
-		}
 	}
 	return p
 }

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/nats-io/nkeys"
 	"go.uber.org/zap"
 
 	"github.com/askback/askback/internal/base/routine"
@@ -314,9 +313,6 @@ func (m *workerManager) adopt(now time.Time) error {
 		} else {
 			state.Limits = words
 		}
-	}
-	if nkeys.IsValidPublicCurveKey(state.Secrets) { // as supervisors of earlier releases name them
-		state.Secrets = cluster.SecretsID(state.Secrets)
 	}
 	m.other = state.Other
 	m.run = &run{process: p, saved: state, began: m.out.mark(), oomKills: m.limits.groups.oomKills(state.group(m.slot))}

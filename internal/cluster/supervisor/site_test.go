@@ -253,7 +253,7 @@ func (s *site) supervise(change func(*Config)) (stop func()) {
 func (s *site) record(name string, args ...string) *cluster.Record {
 	return &cluster.Record{
 		Instance: cluster.NewInstance(name),
-		Spec: cluster.Spec{Name: name, Operators: []cluster.Operator{
+		Spec: cluster.Spec{Name: name, Runtime: cluster.Runtime, Operators: []cluster.Operator{
 			{Name: "lines", Spout: true, Parallel: 1}, {Name: "count", Parallel: 2},
 		}},
 		Artefact: s.program, Args: args, Durability: "process", Workers: 1, Status: cluster.Active,

@@ -42,7 +42,6 @@ type Topology struct {
 	Warnings          []string         `json:"warnings,omitempty"` // of its plan
 	Placement         []Placement      `json:"placement"`
 	LogLevel          *LogLevel        `json:"log_level,omitempty"`        // left out: info
-	Rescale           *Rescale         `json:"rescale,omitempty"`          // other numbers of tasks, as soon as it has quiesced
 	Drain             *Drain           `json:"drain,omitempty"`            // a deploy is under way: its spouts read nothing new
 	Parked            []string         `json:"parked,omitempty"`           // operators in trouble that take no input, so that their state can be read or moved
 	Handover          *Handover        `json:"handover,omitempty"`         // is under way
@@ -124,13 +123,6 @@ type LogLevel struct {
 	EndsAt time.Time `json:"ends_at"`
 }
 
-// A Rescale is a change of numbers of tasks that is under way.
-type Rescale struct {
-	Instance cluster.Instance `json:"instance"`
-	BeganAt  time.Time        `json:"began_at"`
-	Tasks    map[string]int   `json:"tasks"` // by operator
-}
-
 // A Drain is under way, before a program takes over or until all of its tasks have begun.
 type Drain struct {
 	BeganAt    time.Time `json:"began_at"`
@@ -176,9 +168,6 @@ func ofRecord(r *cluster.Record, lost []cluster.LostTuples, known bool) *Topolog
 		if v.Drain = (&Drain{BeganAt: d.Since}); d.Next != nil {
 			v.Drain.NextSHA256 = d.Next.Artefact.SHA256
 		}
-	}
-	if s := r.Rescale; s != nil {
-		v.Rescale = &Rescale{Instance: s.Instance, BeganAt: s.Since, Tasks: s.Spec.Parallelism(nil)}
 	}
 	v.handovers(r)
 	return v

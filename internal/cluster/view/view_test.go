@@ -39,7 +39,6 @@ func record() cluster.Record {
 			Edges:     []cluster.Edge{{From: "lines", To: "split", Grouping: "shuffle", Targets: 2}},
 		},
 		Placement: []cluster.Placement{{Supervisor: "a", Slot: 3, Tasks: []msgid.Alias{alias("lines", 0), alias("split", 0), alias("split", 1)}}},
-		Rescale:   &cluster.Rescale{Instance: "words-aaaaaaaa", Since: at, Spec: cluster.Spec{Operators: []cluster.Operator{{Name: "lines", Parallel: 4}}}},
 	}
 }
 
@@ -88,8 +87,7 @@ func TestForms(t *testing.T) {
 		`"submitted_at":"2026-11-21T08:00:00Z","plan":"0000000000000abc","strategy":"backtrack","durability":"process","program":{"sha256":"ab","size_bytes":9},` +
 		`"workers":1,"dead_tuples":2,"dropped_tuples":5,"late_tuples":7,"dropped_late_tuples":3,"unmatched_tuples":0,"operators":[{"name":"lines","kind":"spout","tasks":1,"dead_tuples":0,"dropped_tuples":0,"late_tuples":0,"dropped_late_tuples":0,"unmatched_tuples":0},` +
 		`{"name":"split","kind":"bolt","tasks":2,"cpu_percent":50,"dead_tuples":2,"dropped_tuples":5,"late_tuples":7,"dropped_late_tuples":3,"unmatched_tuples":0}],"edges":[{"from":"lines","to":"split","grouping":"shuffle"}],` +
-		`"placement":[{"supervisor":"a","slot":3,"tasks":["lines.0","split.0","split.1"]}],"log_level":{"name":"debug","ends_at":"2026-11-21T08:00:00Z"},` +
-		`"rescale":{"instance":"words-aaaaaaaa","began_at":"2026-11-21T08:00:00Z","tasks":{"lines":4}}}`
+		`"placement":[{"supervisor":"a","slot":3,"tasks":["lines.0","split.0","split.1"]}],"log_level":{"name":"debug","ends_at":"2026-11-21T08:00:00Z"}}`
 	const uses = `[{"kind":"credit","of":"sink","total_seconds":1,"percent":80},{"kind":"busy","total_seconds":1.5,"percent":20}]`
 	list := &cluster.ListReply{
 		Leader: "m", Epoch: 3,

@@ -42,7 +42,9 @@ func DescribeFor(b *topology.Builder, strategyName string, settings recovery.Con
 
 // SpecOf returns the description of a plan, without settings.
 func SpecOf(plan *topology.Plan, s *strategies.Implementation) *cluster.Spec {
-	spec := &cluster.Spec{Name: plan.Name, Plan: plan.Version, Layout: plan.Layout(), Strategy: s.String(), Savepoint: savepoint.Version, Standbys: true}
+	spec := &cluster.Spec{
+		Name: plan.Name, Runtime: cluster.Runtime, Plan: plan.Version, Layout: plan.Layout(), Strategy: s.String(),
+	}
 	for _, format := range rules.Formats() {
 		spec.Versions = append(spec.Versions, cluster.Version{Format: format, Plan: plan.VersionUnder(int(rules.OfFormat(format)))})
 	}

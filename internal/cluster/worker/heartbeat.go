@@ -53,7 +53,7 @@ func (w *worker) sendHeartbeats(ctx context.Context) {
 func (w *worker) heartbeat() *cluster.Heartbeat {
 	b := &cluster.Heartbeat{
 		Slot: w.launch.Slot, PID: os.Getpid(), Started: w.started, Runtime: cluster.Runtime,
-		Build: build.Current(), JWT: w.user.Expires(), Memory: resident(), Marked: true,
+		Build: build.Current(), JWT: w.user.Expires(), Memory: resident(),
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -116,7 +116,7 @@ func (w *worker) found(text string) {
 }
 
 // errNoFlush occurs where a nimbus has not seen that a savepoint needs Start.Flush.
-var errNoFlush = errors.New("the savepoint holds tuples in flight, which a cluster of an earlier release cannot take: start nimbus and the supervisors with this release")
+var errNoFlush = errors.New("the savepoint holds tuples in flight, which its submission has not declared")
 
 // compare takes the result of readSteps, and returns what becomes of the state. Or it reports to
 // nimbus why the program refuses it.

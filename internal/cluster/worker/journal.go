@@ -30,7 +30,7 @@ func (w *worker) lendJournal(ctx context.Context, c jetstream.StreamConfig) (*lo
 	}
 	q := cluster.JournalRequest{Slot: w.launch.Slot, Key: user.Key(), Source: c.Name, MaxBytes: c.MaxBytes, MaxAge: c.MaxAge, Window: c.Duplicates, Replicas: c.Replicas}
 	var last cluster.JournalReply
-	file, within := filepath.Join(w.stateRoot(), c.Name+".journal"), journalWithin
+	file, within := filepath.Join(w.launch.StateDir, c.Name+".journal"), journalWithin
 	if text, err := os.ReadFile(file); err == nil && json.Unmarshal(text, &last) == nil {
 		if user.SetJWT(last.JWT); last.JWT == "" || time.Until(user.Expires()) > time.Second {
 			within = time.Second
@@ -40,7 +40,7 @@ func (w *worker) lendJournal(ctx context.Context, c jetstream.StreamConfig) (*lo
 		a, err := natscluster.Request[cluster.JournalReply](ctx, w.nc, w.subjects.WorkerAPI(q.Slot, cluster.VerbJournal), q)
 		if err == nil {
 			text, _ := json.Marshal(a) // of texts
-			last, _, _ = a, os.MkdirAll(w.stateRoot(), 0o700), os.WriteFile(file, text, 0o600)
+			last, _, _ = a, os.MkdirAll(w.launch.StateDir, 0o700), os.WriteFile(file, text, 0o600)
 		}
 		return last.JWT, err
 	}
@@ -50,8 +50,7 @@ func (w *worker) lendJournal(ctx context.Context, c jetstream.StreamConfig) (*lo
 	switch {
 	case err == nil, within < journalWithin && ctx.Err() != nil:
 	case errors.Is(err, cluster.ErrNoNimbus):
-		return nil, fmt.Errorf("%w: start one; if it was of release 0.2 or earlier when this worker began, upgrade it and then run \"askback upgrade\" "+
-			"with the same program, or give the webhook a Conn", err)
+		return nil, fmt.Errorf("%w: start one, or give the webhook a Conn", err)
 	default:
 		return nil, err
 	}

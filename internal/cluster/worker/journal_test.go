@@ -42,8 +42,7 @@ func TestJournalWithoutNimbus(t *testing.T) {
 		if stream, err := lend("in"); stream != "made" {
 			t.Errorf("without nimbus: %q, %v", stream, err)
 		}
-		// A login that a nimbus of release 0.2 has issued may not ask, so a newer nimbus alone is no remedy.
-		if _, err := lend("other"); !errors.Is(err, cluster.ErrNoNimbus) || !strings.Contains(err.Error(), "askback upgrade") {
+		if _, err := lend("other"); !errors.Is(err, cluster.ErrNoNimbus) || !strings.Contains(err.Error(), "start one") {
 			t.Errorf("a journal that it has not had: %v", err)
 		}
 	})

@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -28,8 +29,8 @@ func readLaunch(r io.Reader) (*cluster.Launch, error) {
 	if len(text) > cluster.MaxLaunch || json.Unmarshal(text, l) != nil {
 		return nil, fmt.Errorf("the launch is not JSON of at most %d bytes: a worker is started by a supervisor only", cluster.MaxLaunch)
 	}
-	if l.Runtime != cluster.Runtime {
-		return nil, fmt.Errorf("%w: the supervisor speaks version %.40q of the cluster's language, this program %q: build it with the library of the cluster's release", ErrRefused, l.Runtime, cluster.Runtime)
+	if why := cluster.Mismatch("the supervisor", l.Runtime, "this program"); why != "" {
+		return nil, fmt.Errorf("%w: %s: rebuild it with the cluster's release of Askback", ErrRefused, why)
 	}
 	if err := l.Check(); err != nil {
 		return nil, fmt.Errorf("start the worker: %w", err)
@@ -47,8 +48,8 @@ func planOf(b *topology.Builder, l *cluster.Launch) (*topology.Plan, *strategies
 	return plan, s, err
 }
 
-// versionOf builds a plan for frames that carry a version. It must have the first of the submitted versions; if there are none, as
-// in a cluster of release 0.1, that of the frames under some rules.
+// versionOf builds a plan for frames that carry a version. It must have the first of the submitted versions. A stored
+// cluster.Origin may name none: then it must have that of the frames, under the first rules or the latest.
 func versionOf(b *topology.Builder, s *strategies.Implementation, frames uint64, submitted ...cluster.Version) (*topology.Plan, error) {
 	plan, err := b.BuildWith(s.Extension, described(s))
 	if err != nil {
@@ -68,10 +69,7 @@ func versionOf(b *topology.Builder, s *strategies.Implementation, frames uint64,
 	return plan, nil
 }
 
-// rulesOf returns the rules that an assignment names. A cluster of release 0.1 names none: then the frames' version tells.
-func (w *worker) rulesOf(a *cluster.Assignment) rules.Rules {
-	if a.Format == 0 && !w.first {
-		return rules.Latest
-	}
-	return rules.OfFormat(a.Format)
+// rulesOf returns the rules that an assignment names.
+func rulesOf(a *cluster.Assignment) rules.Rules {
+	return rules.OfFormat(cmp.Or(a.Format, stored.Format))
 }

@@ -155,7 +155,7 @@ func (w env) Apply(o *cluster.Assignment) {
 		w.orders.Store(ordersOf(o))
 	}
 	for _, m := range w.members {
-		m.SetRules(w.rulesOf(o))
+		m.SetRules(rulesOf(o))
 		m.Poke()
 		if o.Parked.Has(m.alias.Operator) && !parked.Has(m.alias.Operator) { // that ends a call which hangs
 			w.endWith(m.alias, m)

@@ -101,10 +101,10 @@ func (w *worker) options(alias msgid.Alias) executor.Options {
 			LogRoom: w.limitOfLog, Deploy: deploy,
 			MaxPayload: w.transport.MaxPayload(), Log: w.log.Logger, Strategy: w.strategy.New,
 			Local:  func(other msgid.Alias) bool { return (*w.local.Load())[other] },
-			Orders: w.orders.Load, Rules: w.rulesOf(w.core.Assignment()),
+			Orders: w.orders.Load, Rules: rulesOf(w.core.Assignment()),
 			Skips:     func() []string { return *w.skips.Load() },
 			Inactive:  func() bool { return w.inactive(alias) },
-			StateDir:  filepath.Join(w.stateRoot(), alias.String()),
+			StateDir:  filepath.Join(w.launch.StateDir, alias.String()),
 			OnWarning: func(step, text string) { w.warn(alias, step, text) },
 			OnUnsaved: func(f unsaved.Finding) {
 				w.log.Warn("unsaved state?", zap.Stringer("task", alias), zap.Stringer("field", f))

@@ -43,7 +43,6 @@ func TestRefused(t *testing.T) {
 		says   []string
 	}{
 		{"another plan", func(l *cluster.Launch) { l.Spec.Versions = []cluster.Version{{Format: 2, Plan: 0xfeed}} }, cluster.ExitRefused, []string{"000000000000feed", fmt.Sprintf("%016x", spec.Plan)}},
-		{"another plan, by release 0.1", func(l *cluster.Launch) { l.Spec.Plan, l.Spec.Versions = 0xfeed, nil }, cluster.ExitRefused, []string{"000000000000feed"}},
 		{"another runtime", func(l *cluster.Launch) { l.Runtime = "9" }, cluster.ExitRefused, []string{`"9"`, `"` + cluster.Runtime + `"`}},
 		{"another strategy's plan", func(l *cluster.Launch) { l.Spec.Strategy = "acker" }, cluster.ExitRefused, []string{"plan"}},
 		{"an unknown strategy", func(l *cluster.Launch) { l.Spec.Strategy = "hope" }, cluster.ExitRefused, []string{"hope", "backtrack"}},

@@ -42,7 +42,8 @@ func (s *site) still(revision uint64) map[string]uint64 {
 // halves are the tasks of two workers.
 var halves = [][]string{{"lines", "split.0", "count.1", "split.2"}, {"split.1", "count.0", "out", "split.3"}}
 
-// Two workers come to a standstill in the middle. Those of another instance, whose program has other numbers of tasks,
+// A stored record may have an Origin. Two workers come to a standstill in the middle.
+// Those of another instance, whose program has other numbers of tasks,
 // go on from there, though one of them is killed as soon as it has begun.
 func TestRescale(t *testing.T) {
 	suite.System(t)
@@ -71,7 +72,7 @@ func TestRescale(t *testing.T) {
 	parallel := map[string]int{"split": 4}
 	spec, err := natscluster.Request[cluster.Spec](ctx, s.nc, where, cluster.SpecRequest{Parallel: parallel})
 	check(t, err)
-	if !spec.SameProgram(s.spec) || spec.Operator("split").Parallel != 4 || spec.Plan == s.spec.Plan {
+	if spec.Name != s.spec.Name || spec.Operator("split").Parallel != 4 || spec.Plan == s.spec.Plan {
 		t.Fatalf("the worker describes its program as %+v", spec)
 	}
 

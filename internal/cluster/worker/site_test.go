@@ -199,6 +199,7 @@ func (s *site) launch(slot int, tasks ...string) *cluster.Launch {
 		Slot:   cluster.WorkerSlot{Instance: s.instance, Supervisor: "here", Number: slot},
 		Prefix: string(s.subjects), Servers: s.servers, Spec: *s.spec,
 		Assignment: s.order(1, tasks...), Durability: "process", Runtime: cluster.Runtime, Detection: cluster.Detection,
+		StateDir: s.t.TempDir(),
 	}
 }
 

@@ -1,7 +1,6 @@
 package worker
 
 import (
-	"cmp"
 	"crypto/rand"
 	"os"
 	"path/filepath"
@@ -12,14 +11,10 @@ import (
 	"github.com/askback/askback/msgid"
 )
 
-// stateRoot returns the directory with one for each task. A supervisor of an earlier release names
-// none, but the working directory that it gives a worker lasts as long.
-func (w *worker) stateRoot() string { return cmp.Or(w.launch.StateDir, "askback-state") }
-
 // pruneState removes the files of the tasks that the worker neither runs nor follows any more. They
 // get another name first, since the task may return before they are gone.
 func (w *worker) pruneState() {
-	root, a := w.stateRoot(), w.core.Assignment()
+	root, a := w.launch.StateDir, w.core.Assignment()
 	entries, _ := os.ReadDir(root)
 	for _, e := range entries {
 		path := filepath.Join(root, e.Name())

@@ -11,7 +11,6 @@ import (
 func TestWordsOfHeartbeats(t *testing.T) {
 	for got, want := range map[string]string{
 		cluster.GroupingAll:            topology.All.String(),
-		cluster.GroupingDirect:         topology.Direct.String(),
 		cluster.GroupingLocalOrShuffle: topology.LocalOrShuffle.String(),
 	} {
 		if got != want {

@@ -27,7 +27,6 @@ import (
 	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/recovery/strategies"
 	"github.com/askback/askback/internal/stored"
-	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/task/linger"
 	"github.com/askback/askback/internal/transport/bundlechan"
 	"github.com/askback/askback/internal/transport/localchan"
@@ -75,7 +74,6 @@ type worker struct {
 	builder  *topology.Builder
 	before   *topology.Plan // of launch.From; nil: there is none
 	plan     *topology.Plan
-	first    bool // its frames carry the version of release 0.1
 	strategy *strategies.Implementation
 	linger   *linger.Linger
 	user     *natscluster.User
@@ -145,7 +143,6 @@ func newWorker(b *topology.Builder, l *cluster.Launch) (*worker, error) {
 	if _, err := natscluster.ReadAuthority(l.CAFile); err == nil {
 		w.conn.CA = l.CAFile
 	}
-	w.first = plan.Version == plan.VersionUnder(int(rules.First))
 	plan.Name = string(l.Slot.Instance) // to the outside, such as sinks, two submissions of one program are two topologies
 	if l.From != nil {
 		if w.before, err = versionOf(b.Override(l.From.Parallel), chosen, l.From.Plan, l.From.Written); err != nil {

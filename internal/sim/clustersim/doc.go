@@ -16,7 +16,7 @@
 //
 // With an even seed users also ask for handovers: savepoints, upgrades, rollbacks, other numbers of tasks, and starts from a
 // savepoint. Some programs fail on probation, refuse the state, crash, hang or cannot be started, and a fault often follows
-// a step at once. Programs of earlier releases, which change their numbers of tasks without a handover, occur with all seeds.
+// a step at once. With an odd seed the only handovers are rescales.
 // With each tenth seed, tasks fail at a tuple or end their process, and handovers park them.
 //
 // In the scenarios of RestoringOf programs also keep restore points, which nimbus takes and prunes.
@@ -58,5 +58,6 @@
 // processes of the cluster start again with it. Resources, tags and levels of logs are not simulated.
 //
 // A supervisor with an outdated record may start a task that has moved to another host. That one fences its successor and works
-// until the record arrives, so I12 is not judged for its instance.
+// until the record arrives, so I12 is not judged for its instance. The same holds if a log was lost, and a task
+// begins with the number of an incarnation that still runs elsewhere.
 package clustersim

@@ -160,10 +160,7 @@ func (o *oracle) rightlyFailed(was *cluster.Record, why string) {
 		return
 	}
 	excuses := []string{"the topology ", "find no room"}
-	if was.Spec.Savepoint >= cluster.FlightVersion && h.Saves() {
-		if h.Next != nil && h.Next.Spec.Savepoint < cluster.FlightVersion {
-			return // nothing can be parked for that one
-		}
+	if o.w.scenario.Trouble && h.Saves() { // there each failure can be parked
 		excuses[0] = "the topology was killed"
 	}
 	if !slices.ContainsFunc(excuses, func(s string) bool { return strings.Contains(why, s) }) {
@@ -204,6 +201,16 @@ func (o *oracle) taskBegun(wk *worker, m *member) {
 	r := cmp.Or(o.recordOf(wk.slot.Instance), o.last[wk.slot.Instance])
 	if placeOf(r, m.alias) != fmt.Sprintf("%s/%d", wk.slot.Supervisor, wk.slot.Number) {
 		o.usurped[wk.slot.Instance] = true
+	}
+	if !o.w.has(LostLog) {
+		return
+	}
+	// A log that was lost numbers incarnations anew, so the model cannot tell this one from one that was given up.
+	begun := o.w.incarnation(wk.slot.Instance, m.alias)
+	for _, other := range o.w.workersOf(wk.slot.Instance) {
+		if twin := other.members[m.alias]; other != wk && twin != nil && !twin.over && twin.incarnation == begun {
+			o.usurped[wk.slot.Instance] = true
+		}
 	}
 }
 

@@ -128,9 +128,7 @@ func (h *host) skew() time.Duration { return h.supervisor.skew }
 
 // beat sends heartbeats, and learns from the server's answers whether it is punctual.
 func (s *supervisor) beat() {
-	b := &cluster.HostHeartbeat{Name: s.host.name, Runtime: cluster.Runtime, Started: s.started, Workers: []cluster.Process{}, Handovers: true, Standbys: true, Parks: true}
-	b.Keeps = true
-	b.Scrubs = true
+	b := &cluster.HostHeartbeat{Name: s.host.name, Runtime: cluster.Runtime, Started: s.started, Workers: []cluster.Process{}}
 	for _, slot := range s.Managed() {
 		b.Workers = append(b.Workers, s.managers[slot].core.Status())
 	}

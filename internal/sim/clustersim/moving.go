@@ -234,9 +234,9 @@ const (
 // receiver is the task that all tuples go to.
 var receiver = msgid.Alias{Operator: "count"}
 
-// flight returns that of the worker's log. A program that comes to an end, or is of an earlier release, knows of none.
+// flight returns that of the worker's log. A program that comes to an end knows of none.
 func (wk *worker) flight() flight {
-	if l := wk.w.logs[wk.slot.Instance]; l != nil && wk.limit == 0 && wk.spec.Savepoint != 0 {
+	if l := wk.w.logs[wk.slot.Instance]; l != nil && wk.limit == 0 {
 		return l.flight
 	}
 	return arrived
@@ -247,7 +247,7 @@ func (wk *worker) moved(m *member) {
 	switch l := wk.w.logs[wk.slot.Instance]; {
 	case m.complete:
 		return
-	case wk.limit > 0 || wk.spec.Savepoint == 0:
+	case wk.limit > 0:
 	case m.alias == receiver:
 		l.flight = max(arrived, l.flight-1)
 		l.flushing = l.flushing && l.flight != arrived

@@ -107,7 +107,7 @@ func (o *oracle) write(key string, e *entry) {
 	}
 	o.moved(was, r)
 	o.standbys(was, r)
-	w.log("bucket", "%s is %s, %d places, rebalance %v, rescale %v", r.Instance, r.Status, len(r.Placement), r.Rebalance, r.Rescale != nil)
+	w.log("bucket", "%s is %s, %d places, rebalance %v", r.Instance, r.Status, len(r.Placement), r.Rebalance)
 }
 
 // onlyLeader judges that no other nimbus leads when a new epoch begins.
@@ -136,8 +136,7 @@ func (o *oracle) removed(name string, was *cluster.Record) {
 // follows judges that a record may follow another one of its name.
 func (o *oracle) follows(was, r *cluster.Record) {
 	if was.Instance != r.Instance {
-		rescaled := was.Rescale != nil && was.Rescale.Instance == r.Instance && r.From != nil && r.From.Instance == was.Instance
-		if n := nextOf(was); !rescaled && (n == nil || n.Instance != r.Instance) {
+		if n := nextOf(was); n == nil || n.Instance != r.Instance {
 			o.w.violate("I8", "%s takes the name of %s, which has not ended", r.Instance, was.Instance)
 		}
 		o.ended[was.Instance] = true
@@ -335,8 +334,7 @@ func (o *oracle) deleted(i cluster.Instance) {
 // uses reports whether a record needs the log of an instance.
 func uses(r *cluster.Record, i cluster.Instance) bool {
 	n := nextOf(r)
-	return r.Status != cluster.Completed &&
-		(r.Instance == i || n != nil && n.Instance == i || r.From != nil && r.From.Instance == i || r.Rescale != nil && r.Rescale.Instance == i)
+	return r.Status != cluster.Completed && (r.Instance == i || n != nil && n.Instance == i)
 }
 
 // answered notes what a user was promised.
@@ -429,9 +427,6 @@ func (w *World) judgeRecords() string {
 	for _, c := range w.bucket.records() {
 		r := c.Record
 		there[r.Instance] = true
-		if r.Rescale != nil {
-			there[r.Rescale.Instance] = true
-		}
 		if why := w.judgeRecord(&c); why != "" {
 			return why
 		}
@@ -460,8 +455,6 @@ func (w *World) judgeRecord(c *cluster.Change) string {
 			return fmt.Sprintf("I6 %s is complete, and has workers", r.Instance)
 		}
 		return ""
-	case r.Rescale != nil && r.Status == cluster.Active:
-		return fmt.Sprintf("I6 %s changes its numbers of tasks", r.Instance)
 	case r.Drain != nil && r.Status == cluster.Active && r.Shortage == "":
 		return fmt.Sprintf("I6 %s reads no input, since it is drained", r.Instance)
 	}

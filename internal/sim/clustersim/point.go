@@ -25,9 +25,9 @@ func RestoringOf(seed uint64) Scenario {
 	return s
 }
 
-// withPoints has most programs of this release ask for restore points.
+// withPoints has most programs ask for restore points.
 func (w *World) withPoints(s *cluster.Spec) {
-	if w.scenario.Restores && s.Savepoint != 0 && !w.chance(8) {
+	if w.scenario.Restores && !w.chance(8) {
 		s.Points = cluster.Points{Keep: true, Every: w.between(200*time.Millisecond, 3*time.Second)}
 	}
 }

@@ -77,7 +77,7 @@ func (s *Scenario) check() error {
 	return nil
 }
 
-// hands reports whether users ask for handovers. In the other scenarios all programs are of earlier releases.
+// hands reports whether users ask for all kinds of handover. In the other scenarios they only rescale.
 func (s *Scenario) hands() bool { return s.Seed%2 == 0 }
 
 // every is the longest time between two requests of a user.

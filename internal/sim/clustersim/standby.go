@@ -18,13 +18,13 @@ type standby struct {
 	leaving bool
 }
 
-// withStandbys has most programs of a scenario with standbys know them, and declare some.
+// withStandbys has most programs of a scenario with standbys declare some.
 func (w *World) withStandbys(s *cluster.Spec) {
-	if !w.scenario.Standbys || len(s.Versions) == 0 {
+	if !w.scenario.Standbys {
 		return
 	}
 	k := w.rand.IntN(4)
-	s.Standbys, s.Operators[0].Standby, s.Operators[1].Standby = true, k > 2, k > 0
+	s.Operators[0].Standby, s.Operators[1].Standby = k > 2, k > 0
 }
 
 // drainHost drains a host, or lets it have workers again.
@@ -134,7 +134,7 @@ func (o *oracle) standbys(was, r *cluster.Record) {
 			if w.drained(p.Supervisor) {
 				w.violate("I13", "task %v of %s is placed on %s, which is drained", alias, r.Instance, p.Supervisor)
 			}
-			if !slices.Contains(before.Incoming, alias) || !r.Spec.Standbys {
+			if !slices.Contains(before.Incoming, alias) {
 				continue
 			}
 			w.result.Moves++
@@ -192,7 +192,7 @@ func (w *World) judgeStandbys() string {
 		}
 		for _, p := range r.Placement {
 			for _, alias := range p.Tasks {
-				if want := r.Spec.Operator(alias.Operator).Standby && r.Start == nil && r.From == nil && w.roomBeside(r, p.Supervisor); want != has[alias] {
+				if want := r.Spec.Operator(alias.Operator).Standby && r.Start == nil && w.roomBeside(r, p.Supervisor); want != has[alias] {
 					return fmt.Sprintf("I13 task %v of %s has a standby: %v, want %v", alias, r.Instance, has[alias], want)
 				}
 			}

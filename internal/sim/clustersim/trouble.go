@@ -14,13 +14,13 @@ const (
 	exits    = "exit"   // it ends its process, while faults happen
 )
 
-// withTrouble makes a program one of this release, and often one that gets into trouble.
+// withTrouble often makes a program one that gets into trouble.
 func (w *World) withTrouble(q *cluster.SubmitRequest) {
 	if !w.scenario.Trouble {
 		return
 	}
-	if q.Args = nil; q.Spec.Savepoint != 0 && !w.chance(8) {
-		q.Spec.Savepoint, q.Args = cluster.FlightVersion, some(w, [][]string{nil, {poisoned}, {poisoned}, {exits}})
+	if q.Args = nil; !w.chance(8) {
+		q.Args = some(w, [][]string{nil, {poisoned}, {poisoned}, {exits}})
 	}
 }
 

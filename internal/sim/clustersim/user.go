@@ -203,11 +203,7 @@ func (u *user) program(name string, resume bool) *cluster.SubmitRequest {
 		Spec: specOf(name, 1+w.rand.IntN(2)), Workers: 1 + w.rand.IntN(3), Nonce: fmt.Sprintf("n%d", w.names), Resume: resume, Inactive: w.chance(8),
 		Artefact: cluster.Artefact{SHA256: fmt.Sprintf("%064x", w.names), Size: 1},
 	}
-	if q.NoDrain = resume && w.chance(4); w.scenario.hands() && !w.chance(8) {
-		q.Spec = versioned(q.Spec, 1)
-	} else if w.chance(2) { // else it is a program of release 0.1
-		q.Spec = versioned(q.Spec, 0)
-	}
+	q.NoDrain = resume && w.chance(4)
 	w.withStandbys(&q.Spec)
 	switch w.rand.IntN(8) {
 	case 0:
@@ -218,13 +214,6 @@ func (u *user) program(name string, resume bool) *cluster.SubmitRequest {
 	w.withTrouble(q)
 	w.withPoints(&q.Spec)
 	return q
-}
-
-// versioned returns the Spec of a program that names its formats, and knows savepoints of a version.
-func versioned(s cluster.Spec, savepoints int) cluster.Spec {
-	s.Versions = []cluster.Version{{Format: 8, Plan: s.Plan + 100}, {Format: 1, Plan: s.Plan}}
-	s.Plan, s.Savepoint = s.Plan+100, savepoints
-	return s
 }
 
 // hand asks for a handover that may suit the topology.
@@ -286,27 +275,16 @@ func (u *user) rescale(name string, tasks int) {
 			answer(r, err)
 			return
 		}
-		of, as, spec := t.loop.Record(name), t.w.newInstance(name), specOf(name, tasks)
-		prepared := func(err error) {
+		of, spec := t.loop.Record(name), specOf(name, tasks)
+		t.after(t.w.between(time.Millisecond, 50*time.Millisecond), func() {
+			t.w.withStandbys(&spec)
 			t.enqueue(func(ctx context.Context) {
 				if is := t.loop.Record(name); is != nil && (is.Instance != of.Instance || is.Nonce != of.Nonce) {
-					err = &cluster.RequestError{Code: cluster.CodeUnavailable, Text: name + " has changed meanwhile"}
-				}
-				if err != nil {
-					answer(nil, err)
+					answer(nil, cluster.CodeUnavailable.Errorf("%s has changed meanwhile", name))
 					return
 				}
-				answer(t.loop.StartRescale(ctx, q, as, &spec))
+				answer(t.loop.StartRescale(ctx, q, &spec))
 			})
-		}
-		t.after(t.w.between(time.Millisecond, 50*time.Millisecond), func() {
-			if of.Spec.Savepoint == 0 {
-				t.makeLog(as, prepared)
-				return
-			}
-			spec = versioned(spec, of.Spec.Savepoint)
-			t.w.withStandbys(&spec)
-			prepared(nil)
 		})
 	})
 }
@@ -329,8 +307,10 @@ func (u *user) remove(host string) {
 
 // specOf is a pipeline of a spout with two tasks and a bolt.
 func specOf(name string, counts int) cluster.Spec {
+	plan := uint64(100 + counts)
 	return cluster.Spec{
-		Name: name, Plan: uint64(100 + counts), Strategy: "backtrack",
+		Name: name, Runtime: cluster.Runtime, Plan: plan, Strategy: "backtrack",
+		Versions:  []cluster.Version{{Format: 9, Plan: plan}},
 		Operators: []cluster.Operator{{Name: "lines", Spout: true, Parallel: 2, Log: true}, {Name: "count", Parallel: counts, Log: true}},
 		Edges:     []cluster.Edge{{From: "lines", To: "count", Grouping: "group by", Targets: counts}},
 	}

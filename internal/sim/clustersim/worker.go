@@ -227,7 +227,7 @@ func (wk *worker) heartbeat() {
 // status is how a task stands.
 func (wk *worker) status(m *member) status.Task {
 	t := status.Task{Alias: m.alias, State: "running", Incarnation: msgid.Incarnation(m.incarnation), HasSnapshot: m.snapshot}
-	if wk.spec.Standbys {
+	if wk.w.scenario.Standbys {
 		t.KeepsState = status.KeyState
 	}
 	t.Probation = wk.probation && m.begun
@@ -416,7 +416,7 @@ func (wk *worker) retry(m *member, after time.Duration, do func(*member)) {
 func (wk *worker) progressed(m *member) {
 	switch {
 	case wk.failsAt > 0 && m.appended >= wk.failsAt:
-		m.failed = "poison"
+		m.failed = "damaged state" // so it cannot be parked
 		wk.over(m, false)
 		return
 	case wk.limit > 0 && m.appended >= wk.limit:

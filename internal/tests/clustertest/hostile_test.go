@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
-	"github.com/askback/askback/internal/cluster/view"
 )
 
 // hungry: a worker that takes too much memory is killed, and the event names the limit; when it takes less it goes on.
@@ -134,10 +133,11 @@ func (f *fixture) foreign() {
 	if out, err := build.CombinedOutput(); err != nil {
 		f.t.Fatalf("%v: %s", err, out)
 	}
-	operate[view.Topology](f, "submit", program, "--name", "foreign", "--", "-out", f.shared("foreign-out"), small.pattern())
-	f.shows("foreign", `version "1" of the cluster's language, this program "77"`)
-	f.explains("foreign", cluster.WorkerExited, `this program "77"`)
-	f.end("foreign")
+	_, err = f.askback("operate", "submit", program, "--", "-out", f.shared("foreign-out"), small.pattern())
+	want := `has runtime "77", and this command has "` + cluster.Runtime
+	if err == nil || !strings.Contains(err.Error(), want) {
+		f.t.Errorf("submit: %v, want %s", err, want)
+	}
 }
 
 // replaced: the bytes in the object store and in a host's cache are no longer those submitted. They do not run.

@@ -6,9 +6,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/micro"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/cluster/natscluster"
 )
 
 // misnamed: names that would be subjects or paths are refused, by the command line and by nimbus.
@@ -69,7 +71,8 @@ func (f *fixture) refusedBy(s session, subject string, question any) {
 	if !raw {
 		text, _ = json.Marshal(question)
 	}
-	m, err := s.Request(subject+"."+s.user.Key(), text, 5*time.Second)
+	header := nats.Header{natscluster.RuntimeHeader: {cluster.Runtime}}
+	m, err := s.RequestMsg(&nats.Msg{Subject: subject + "." + s.user.Key(), Header: header, Data: text}, 5*time.Second)
 	if err != nil {
 		f.t.Fatalf("%s %.80s: %v", subject, text, err)
 	}

@@ -64,7 +64,7 @@ var natsUsers = []string{
 // pure are packages that decide or describe, with all of ours that each may import besides internal/stored.
 // They import no NATS. Their tests are free.
 var pure = map[string][]string{
-	"internal/cluster":                 {"msgid", "internal/status", "internal/base/build", "internal/status/health", "internal/eventtime", "internal/savepoint", "internal/lifecycle", "internal/base/withhold"},
+	"internal/cluster":                 {"msgid", "internal/status", "internal/base/build", "internal/status/health", "internal/eventtime", "internal/savepoint", "internal/lifecycle"},
 	"internal/cluster/schedule":        {"msgid"},
 	"internal/cluster/lease":           {"internal/cluster"},
 	"internal/cluster/follow":          {"internal/cluster/lease"},

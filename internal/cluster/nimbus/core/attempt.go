@@ -15,7 +15,7 @@ import (
 // viewAttempt adds it to a view.
 func (c *Core) viewAttempt(now time.Time, t *topology, v *lifecycle.View) {
 	v.Obstacle, v.Transient = c.obstacle(now, t)
-	v.Progress, v.Parks, v.Suspects = t.progress(), c.parks(t), t.suspects()
+	v.Progress, v.Parks, v.Suspects = t.progress(), t.parks(), t.suspects()
 	v.Unwritten = t.exporting(func(x cluster.ExportStatus) bool { return x.Ahead })
 	v.Uncut = t.exporting(func(x cluster.ExportStatus) bool { return x.Taken })
 	v.Unstored = t.exporting(func(x cluster.ExportStatus) bool { return x.Stored })
@@ -121,10 +121,7 @@ func (t *topology) progress() (n uint64) {
 // long silence: a new leader has heard nothing yet.
 func (c *Core) obstacle(now time.Time, t *topology) (why string, again bool) {
 	h := t.record.Handover
-	if why = c.outdatedHost(t); why != "" {
-		return why, false
-	}
-	if why = c.unparkable(t); why != "" && t.record.Status == cluster.Failed {
+	if why = t.unparkable(); why != "" && t.record.Status == cluster.Failed {
 		if h.Kind == cluster.ForRollback {
 			why += "; ask again, and the earlier program goes on from the log if it has the same plan"
 		}
@@ -185,19 +182,4 @@ func (c *Core) fault(now time.Time, t *topology, attempt int) (why string, again
 func (c *Core) away(now time.Time, p *cluster.Placement, w *worker) bool {
 	_, lost := c.lost(now, p, w)
 	return lost || c.silence(w.placed, &w.signs) >= c.cfg.MostDetection
-}
-
-// outdated reports whether a supervisor is known to be of a release without handovers.
-func (h *host) outdated() bool {
-	return h != nil && h.heartbeat != nil && h.owns(h.heartbeat) && !h.heartbeat.Handovers
-}
-
-// outdatedHost names such a one that has a worker of a topology, with the remedy; "" if none has.
-func (c *Core) outdatedHost(t *topology) string {
-	for p := range t.placed {
-		if c.hosts[p.Supervisor].outdated() {
-			return fmt.Sprintf("supervisor %s is of an earlier release of Askback, and cannot take part: start it again with this release, its workers go on meanwhile", p.Supervisor)
-		}
-	}
-	return ""
 }

@@ -16,13 +16,6 @@ import (
 // fetchSilence is longer than a command waits for an answer.
 const fetchSilence = 15 * time.Second
 
-// awaitFile adds a request's promises to the record in which its savepoint begins.
-func awaitFile(r *cluster.Record, q *cluster.SavepointRequest) {
-	if r.Handover.Confirms = q.Confirms; q.Every > 0 {
-		r.Backup.Every = q.Every
-	}
-}
-
 // Fetched notes that a command reads a store.
 func (c *Core) Fetched(now time.Time, s Store) {
 	t := c.topologies[s.Topology]
@@ -53,7 +46,7 @@ func (c *Core) EndSavepoint(now time.Time, q *cluster.EndSavepointRequest) (*Wri
 	if err != nil {
 		return nil, nil, err
 	}
-	if h := t.record.Handover; h != nil && h.Confirms && h.Nonce == q.Nonce && q.Failed != "" {
+	if h := t.record.Handover; h.Is(cluster.ForSavepoint) && h.Nonce == q.Nonce && q.Failed != "" {
 		w := c.performHandover(now, t, t.record.Lifecycle().Abandon(q.Failed, false))
 		return w, w.Record, nil
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 func (h *handing) backUp(nonce string, stop bool) {
-	q := &cluster.SavepointRequest{Name: "job", Nonce: nonce, Stop: stop, Confirms: true, Every: time.Hour}
+	q := &cluster.SavepointRequest{Name: "job", Nonce: nonce, Stop: stop, Every: time.Hour}
 	h.must(h.decided(h.core.Savepoint(h.now, q)))
 }
 

@@ -59,6 +59,9 @@ type topology struct {
 	pointing pointing
 	strays   []cluster.WorkerSlot // that were warned of
 	facts    facts.Comparison
+
+	upgraded  bool       // the bucket has the record in an older format
+	foreigner *foreigner // the one that was heard last; nil: none was
 }
 
 func newTopology() *topology {
@@ -96,6 +99,7 @@ func (c *Core) Load(now time.Time, records []cluster.Change, hosts []cluster.Hos
 		if r.Record != nil {
 			known[r.Name] = true
 			c.Stored(now, &Write{Name: r.Name, Record: r.Record}, r.Revision)
+			c.topologies[r.Name].upgraded = r.Upgraded
 		}
 	}
 	for name := range c.topologies {
@@ -140,7 +144,7 @@ func (c *Core) Stored(now time.Time, w *Write, revision uint64) {
 	if t.record == nil || !t.record.KillAt.Equal(w.Record.KillAt) {
 		t.killAt = killAt(now, w.Record)
 	}
-	if w.Record.Rescale != nil && (t.record == nil || t.record.Rescale == nil) || w.Record.Next() != nil && (t.record == nil || !submitted(t.record, w.Record.Next().Nonce)) {
+	if w.Record.Next() != nil && (t.record == nil || !submitted(t.record, w.Record.Next().Nonce)) {
 		t.machine = lifecycle.Machine{}
 	}
 	if h := w.Record.Handover; h != nil && h.ID != t.attempt.id {
@@ -152,7 +156,7 @@ func (c *Core) Stored(now time.Time, w *Write, revision uint64) {
 	if t.record == nil || t.record.Move != w.Record.Move {
 		t.move = moveTimes{began: now, progress: now}
 	}
-	t.record, t.revision = w.Record, revision
+	t.record, t.revision, t.upgraded = w.Record, revision, false
 	t.updateWorkers(now, c.clock.now)
 	t.updateSuccessor(now, c.clock.now)
 	if w.Record.Status == cluster.Completed {
@@ -216,6 +220,9 @@ func (c *Core) Record(name string) *cluster.Record {
 func (c *Core) Decide(now time.Time) []Write {
 	c.urgent = false
 	c.reportSilentHosts(now)
+	if writes := c.rewrite(now); len(writes) > 0 {
+		return writes
+	}
 	if writes := c.changeStatus(now); len(writes) > 0 {
 		return writes
 	}

@@ -10,6 +10,7 @@
 //     of its own, beside the present one.
 //   - An operator in trouble is parked for a handover, or for questions about its state (park.go).
 //   - A standby follows a task from another host (standby.go) and takes it over (takeover.go), also in a planned move (move.go).
+//   - A topology whose program has another runtime waits for a rebuilt one (waiting.go).
 //   - A slot is silent for the time since its last heartbeat, as far as nimbus was listening.
 //
 // # The caller's duties

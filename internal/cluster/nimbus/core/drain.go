@@ -13,14 +13,14 @@ import (
 
 // Another program goes on from the log. Record.Drain holds the state of that.
 
-// drains reports whether the tasks of a program can tell that they stand still. In release 0.1 only those of
-// backtrack can. The strategies without a log for each task repeat nothing from it, and need no drain.
+// drains reports whether the tasks of a program can tell that they stand still. The strategies without a log for each
+// task repeat nothing from it, and need no drain.
 func drains(s *cluster.Spec) bool {
-	if len(s.Versions) == 0 {
-		return s.Strategy == "backtrack"
-	}
 	return !slices.ContainsFunc(s.Operators, func(o cluster.Operator) bool { return !o.Log })
 }
+
+// lastUnnamed is the newest format of a log whose record may not name it.
+const lastUnnamed = 8
 
 // versionFor returns the version by which a program can go on from a topology's log.
 func versionFor(r *cluster.Record, s *cluster.Spec) (v cluster.Version, ok bool) {
@@ -28,11 +28,8 @@ func versionFor(r *cluster.Record, s *cluster.Spec) (v cluster.Version, ok bool)
 	if written.Format == 0 {
 		written.Plan = r.Spec.Plan
 	}
-	if len(s.Versions) == 0 { // a command of release 0.1 drops those of any program, so its format is unknown
-		return written, s.Plan == written.Plan
-	}
 	for _, v := range s.Versions {
-		if v.Plan == written.Plan && (written.Format == 0 || written.Format == v.Format) {
+		if v.Plan == written.Plan && (written.Format == v.Format || written.Format == 0 && v.Format <= lastUnnamed) {
 			return v, true
 		}
 	}
@@ -81,7 +78,7 @@ func (t *topology) switchTo(now time.Time, p *cluster.Deploy, s lifecycle.State)
 		switch {
 		case writer(next) == writer(r): // its processes stay, and so does their trial
 			trial = s.Trial()
-		case len(next.Spec.Versions) > 0: // release 0.1 has no trial
+		case !onProbation(r): // else no output is published yet
 			trial = t.revision
 		}
 	}

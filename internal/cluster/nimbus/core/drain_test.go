@@ -129,28 +129,25 @@ func TestDeployAfterFailure(t *testing.T) {
 
 // A log of format 1 keeps its rules until it is drained, with or without a drain by the earlier program.
 func TestDeployUpgrades(t *testing.T) {
-	for _, strategy := range []string{"backtrack", "barrier"} {
-		w := begun(t, func(s *cluster.Spec) { s.Strategy = strategy })
+	for _, noDrain := range []bool{false, true} {
+		w := begun(t, nil)
 		frames := w.core.Record("words").Spec.Plan
-		if strategy == "backtrack" {
+		if !noDrain {
 			w.stand(7)
 		}
-		w.mustDeploy("c", func(q *cluster.SubmitRequest) { q.Spec.Strategy = strategy })
+		w.mustDeploy("c", func(q *cluster.SubmitRequest) { q.NoDrain = noDrain })
 		w.until("switched", runs("c"))
 		clear(w.stands)
 		w.pass(time.Minute)
 		if r := w.core.Record("words"); r.Written != (cluster.Version{Format: 1, Plan: frames}) || r.Drain == nil {
-			t.Fatalf("%s, before it has caught up: %+v", strategy, r)
+			t.Fatalf("no drain %v, before it has caught up: %+v", noDrain, r)
 		}
 		w.stand(7)
-		if r := w.until("upgraded", func(r *cluster.Record) bool { return r.Written.Format == 2 }); r.Drain == nil || r.Spec.Plan != frames {
-			t.Fatalf("%s, before all tasks have the new rules: %+v", strategy, r)
+		r := w.until("upgraded", func(r *cluster.Record) bool { return r.Written.Format == 2 })
+		if r.Drain == nil || r.Spec.Plan != frames {
+			t.Fatalf("no drain %v, before all tasks have the new rules: %+v", noDrain, r)
 		}
 		w.until("released", released)
-		err := w.deploy("d", func(q *cluster.SubmitRequest) { q.Spec = three(2); q.Spec.Strategy = strategy })
-		if err == nil || !strings.Contains(err.Error(), "earlier release") {
-			t.Errorf("%s, a program of format 1: %v", strategy, err)
-		}
 	}
 }
 
@@ -178,17 +175,4 @@ func TestDeployBesideCompleteTask(t *testing.T) {
 	w.state[lines] = status.Complete
 	w.mustDeploy("c", nil)
 	w.until("switched", runs("c"))
-}
-
-// A command of release 0.1 passes on no versions. That does not give today's program the rules of format 1.
-func TestDeployByEarlierCommand(t *testing.T) {
-	unnamed := func(s *cluster.Spec) { today(s); s.Versions, s.Layout = nil, 0 }
-	for _, first := range []func(*cluster.Spec){today, unnamed} {
-		w := begun(t, first)
-		w.stand(7)
-		w.mustDeploy("c", func(q *cluster.SubmitRequest) { q.Spec.Versions = nil })
-		if r := w.until("switched", runs("c")); r.Written.Format == 1 {
-			t.Errorf("%+v", r)
-		}
-	}
 }

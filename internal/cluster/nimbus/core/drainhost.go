@@ -121,8 +121,6 @@ func (c *Core) moveWaits(now time.Time, t *topology) string {
 	switch n, behind, _ := c.awaited(now, t); {
 	case r.Status == cluster.Killing:
 		return "is being killed"
-	case r.Rescale != nil:
-		return "is changing its numbers of tasks"
 	case pinned(r):
 		return fmt.Sprintf("is in the middle of its %s", r.Handover.Kind)
 	case behind >= 1<<20:

@@ -16,7 +16,7 @@ func Example() {
 	c.HostHeartbeat(now, &cluster.HostHeartbeat{Name: "host-1"})
 
 	submission, _, _, err := c.Admit(&cluster.SubmitRequest{
-		Spec:     cluster.Spec{Name: "words", Operators: []cluster.Operator{{Name: "lines", Spout: true, Parallel: 3}}},
+		Spec:     cluster.Spec{Name: "words", Runtime: cluster.Runtime, Operators: []cluster.Operator{{Name: "lines", Spout: true, Parallel: 3}}},
 		Artefact: cluster.Artefact{SHA256: strings.Repeat("0a", 32), Size: 1},
 		Workers:  2, Nonce: "n",
 	})

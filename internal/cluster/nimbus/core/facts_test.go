@@ -38,7 +38,7 @@ func TestTasksThatDisagreeWarnOnce(t *testing.T) {
 		"other fields":        {stated{"lines.0": unit(1, 1)}, stated{"lines.1": unit(2, 2)}, ""},
 		"other operators":     {stated{"lines.0": unit(1, 1)}, stated{"count.1": unit(1, 2)}, ""},
 		"a task lists anew":   {stated{"lines.0": files(1)}, stated{"lines.0": files(2)}, ""},
-		"an earlier release":  {stated{"lines.0": files(1)}, stated{}, ""},
+		"no facts":            {stated{"lines.0": files(1)}, stated{}, ""},
 		"a kind of the later": {stated{"lines.0": {Kind: "x"}}, stated{"lines.1": {Kind: "x", Digest: 1}}, ""},
 	} {
 		w := newWorld(t, "a", "b")

@@ -16,6 +16,9 @@ import (
 // mostResults bounds those that a record keeps.
 const mostResults = 20
 
+// mostEarlier bounds the earlier instances that a record names.
+const mostEarlier = 10
+
 // doing tells a user what a step is for.
 var doing = map[cluster.HandoverStep]string{
 	lifecycle.Preparing: "preparing",
@@ -119,7 +122,7 @@ func endHandover(now time.Time, r *cluster.Record, failed string) {
 	result := cluster.HandoverResult{
 		Kind: h.Kind, Nonce: h.Nonce, ID: h.ID, At: wall(now), By: h.By, Failed: shorten(failed),
 		Program: r.Artefact.SHA256, Detail: shorten(h.Detail), Pause: paused(now, h),
-		Unconfirmed: h.Confirms && failed == "",
+		Unconfirmed: h.Is(cluster.ForSavepoint) && failed == "",
 	}
 	if h.Saves() {
 		result.Parked = r.Parked
@@ -147,10 +150,16 @@ func failedDuring(r *cluster.Record) string {
 
 // completedDuring is the same for one that has completed; "" if it has with the next program.
 func completedDuring(r *cluster.Record) string {
-	if h := r.Handover; h != nil && h.Step == cluster.Resuming && h.Next.Nonce == r.Nonce {
+	if switched(r) {
 		return ""
 	}
 	return "the topology has completed meanwhile"
+}
+
+// switched reports whether a record has the program to which its handover resumes.
+func switched(r *cluster.Record) bool {
+	h := r.Handover
+	return h != nil && h.Step == cluster.Resuming && h.Next.Nonce == r.Nonce
 }
 
 // saved ends a handover whose store is complete.

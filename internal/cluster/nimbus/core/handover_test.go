@@ -29,7 +29,7 @@ type handing struct {
 func program(letter string, plan uint64) *cluster.SubmitRequest {
 	q := request("job", 2)
 	q.Nonce, q.Artefact.SHA256, q.Args = "n-"+letter, strings.Repeat(letter, 64), []string{letter}
-	q.Spec.Strategy, q.Spec.Savepoint, q.Spec.Operators[0].Log = "backtrack", 1, true
+	q.Spec.Strategy, q.Spec.Operators[0].Log = "backtrack", true
 	q.Spec.Plan, q.Spec.Versions = plan, []cluster.Version{{Format: 5, Plan: plan}}
 	return q
 }
@@ -408,14 +408,18 @@ func TestSuccessorNeedsRoom(t *testing.T) {
 func TestRescaleSteps(t *testing.T) {
 	h := newHanding(t, program("a", 1), "a", "b")
 	q, spec := &cluster.RebalanceRequest{Name: "job", Nonce: "r", Parallel: map[string]int{"fused": 3}}, program("a", 1).Spec
-	if h.must(h.decided(h.core.StartRescale(h.now, q, "", &spec))); h.record().Handover != nil {
+	if h.must(h.decided(h.core.StartRescale(h.now, q, &spec))); h.record().Handover != nil {
 		t.Error("the same plan begins a handover")
+	}
+	spec.Name = "a.b"
+	if err := h.decided(h.core.StartRescale(h.now, q, &spec)); refused(err) != cluster.CodeBadRequest {
+		t.Errorf("a worker describes an invalid topology: %v", err)
 	}
 	spec = program("a", 2).Spec
 	spec.Changes = savepoint.Changes{{Step: "fused", Action: savepoint.Refused, Detail: "cannot be divided"}}
-	h.refuses(h.decided(h.core.StartRescale(h.now, q, "", &spec)), "cannot be divided")
+	h.refuses(h.decided(h.core.StartRescale(h.now, q, &spec)), "cannot be divided")
 	spec.Changes[0].Action = savepoint.Rescaled
-	h.must(h.decided(h.core.StartRescale(h.now, q, "", &spec)))
+	h.must(h.decided(h.core.StartRescale(h.now, q, &spec)))
 	h.ends("")
 	if r := h.record(); r.Rescaled["fused"] != 3 || r.Nonce != "n-a" || r.Previous != nil || r.Spec.Changes != nil || r.Handed("r") == nil {
 		t.Errorf("it is %+v", r)
@@ -445,12 +449,12 @@ func TestStartFromSavepoint(t *testing.T) {
 
 // State that cannot move stays in its log, if the plan does.
 func TestUpgradeWithoutExport(t *testing.T) {
-	earlier := program("a", 1)
-	earlier.Spec.Savepoint = 0
-	h := newHanding(t, earlier, "a")
-	h.refuses(h.save("s", false), "upgrade to it first")
-	h.refuses(h.upgrade(program("b", 2)), "upgrade to it first")
+	h := newHanding(t, program("a", 1), "a")
+	h.state[msgid.Alias{Operator: "count"}] = status.Failed // and cannot be parked
+	h.pass(time.Second)
+	h.refuses(h.save("s", false), "has failed, and cannot be drained")
 	h.must(h.upgrade(program("b", 1)))
+	clear(h.state)
 	if h.ends(""); h.record().Instance != h.first.Instance || h.record().Nonce != "n-b" {
 		t.Errorf("it is %+v", h.record())
 	}
@@ -463,25 +467,4 @@ func TestUpgradeWithoutExport(t *testing.T) {
 	if h.ends(""); h.record().Status != cluster.Active || h.record().Nonce != "n-a" {
 		t.Errorf("after the rollback it is %+v", h.record())
 	}
-}
-
-func TestOutdatedSupervisor(t *testing.T) {
-	h := newHanding(t, program("a", 1), "a", "b")
-	h.must(h.save("one", false))
-	h.outdated = "b"
-	h.ends("supervisor b is of an earlier release")
-	h.refuses(h.upgrade(program("b", 2)), "supervisor b is of an earlier release")
-}
-
-// A supervisor is ready when it has joined, which is before its first heartbeat counts.
-func TestReplacedSupervisorIsNotOutdated(t *testing.T) {
-	h := newHanding(t, program("a", 1), "a", "b")
-	h.outdated = "b"
-	h.pass(time.Second)
-	next := h.hosts["b"]
-	next.Started = h.now
-	h.hosts["b"], h.outdated = next, ""
-	h.core.Joined(h.now, &next)
-	h.must(h.upgrade(program("b", 2)))
-	h.ends("")
 }

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -40,7 +41,7 @@ func (c *Core) HostHeartbeat(now time.Time, b *cluster.HostHeartbeat) {
 		h.reportedLost = false
 		c.clusterEvent(now, cluster.HostJoined, "supervisor %s is back", b.Name)
 	}
-	if h.heartbeat == nil || h.heartbeat.Standbys != b.Standbys {
+	if h.heartbeat == nil {
 		c.unchangedFor = nil
 	}
 	h.signs.add(&c.clock, now)
@@ -84,8 +85,8 @@ func (c *Core) reportSilentHosts(now time.Time) {
 
 // Join decides whether a supervisor may join. It returns the host as it is to be stored; call Joined when it is.
 func (c *Core) Join(now time.Time, h *cluster.Host) (*cluster.Host, error) {
-	if h.Runtime != cluster.Runtime {
-		return nil, cluster.CodeConflict.Errorf("supervisor %.80q has runtime %.20q, and this nimbus has %q: upgrade the older of the two", h.Name, h.Runtime, cluster.Runtime)
+	if why := cluster.Mismatch(fmt.Sprintf("supervisor %.80q", h.Name), h.Runtime, "this nimbus"); why != "" {
+		return nil, cluster.CodeConflict.Errorf("%s: upgrade the older of the two", why)
 	}
 	if err := h.Check(); err != nil {
 		return nil, cluster.CodeBadRequest.Errorf("%v", err)

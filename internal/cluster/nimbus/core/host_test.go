@@ -35,12 +35,12 @@ func TestTwoSupervisorsOfOneName(t *testing.T) {
 func TestJoinIsChecked(t *testing.T) {
 	w := newWorld(t)
 	for name, h := range map[string]cluster.Host{
-		`runtime "2"`:           {Name: "a", Runtime: "2"},
+		`runtime "1"`:           {Name: "a", Runtime: "1"},
 		"want 1 to 64":          {Name: "a.b", Runtime: cluster.Runtime},
 		"nothing negative":      {Name: "a", Runtime: cluster.Runtime, Slots: 1, CPU: -1},
 		"want 1 to 10000 slots": {Name: "a", Runtime: cluster.Runtime},
 		"tag":                   {Name: "a", Runtime: cluster.Runtime, Slots: 1, Tags: []string{"a b"}},
-		`this nimbus has "1"`:   {Name: "a", Runtime: "0"},
+		`this nimbus has "2"`:   {Name: "a", Runtime: "0"},
 	} {
 		if _, err := w.core.Join(w.now, &h); err == nil || !strings.Contains(err.Error(), name) {
 			t.Errorf("%+v: %v", h, err)
@@ -118,7 +118,7 @@ func TestUnchanged(t *testing.T) {
 	}
 	for name, change := range map[string]func(*cluster.Host){
 		"name": func(h *cluster.Host) { h.Name = "b" }, "slots": func(h *cluster.Host) { h.Slots++ }, "CPU": func(h *cluster.Host) { h.CPU++ },
-		"memory": func(h *cluster.Host) { h.Memory++ }, "tags": func(h *cluster.Host) { h.Tags = nil }, "runtime": func(h *cluster.Host) { h.Runtime = "2" },
+		"memory": func(h *cluster.Host) { h.Memory++ }, "tags": func(h *cluster.Host) { h.Tags = nil }, "runtime": func(h *cluster.Host) { h.Runtime = "1" },
 		"start": func(h *cluster.Host) { h.Started = w.now.Add(1) },
 	} {
 		other := h

@@ -1,10 +1,13 @@
 package core
 
 import (
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/lifecycle"
+	"github.com/askback/askback/internal/status"
 )
 
 // Nimbus drives package lifecycle. The State is a part of the record, the View comes of heartbeats,
@@ -26,16 +29,12 @@ func (c *Core) advance(now time.Time, t *topology) *Write {
 func (c *Core) view(now time.Time, t *topology, s lifecycle.State) *lifecycle.View {
 	r := t.record
 	v := &lifecycle.View{
-		Reports:  c.reports(t),
-		Patience: lifecycle.PatienceFor(lifecycle.Millis(r.Spec.Settings.SnapshotEvery)),
-		Inactive: r.Status == cluster.Inactive,
-		// A restored spout of release 0.1 repeats nothing while it quiesces.
-		Undrainable: !drains(&r.Spec) || len(r.Spec.Versions) == 0,
+		Reports:     c.reports(t),
+		Patience:    lifecycle.PatienceFor(lifecycle.Millis(r.Spec.Settings.SnapshotEvery)),
+		Inactive:    r.Status == cluster.Inactive,
+		Undrainable: !drains(&r.Spec),
 	}
-	switch {
-	case r.Rescale != nil:
-		v.Obstacle = rescaleObstacle(&r.Spec, v.Tasks, r.Rescale.Spec.Parallelism(nil))
-	case s.Goal() == lifecycle.ToSave || s.Goal() == lifecycle.ToMove:
+	if s.Goal() == lifecycle.ToSave || s.Goal() == lifecycle.ToMove {
 		c.viewAttempt(now, t, v)
 	}
 	return v
@@ -44,6 +43,35 @@ func (c *Core) view(now time.Time, t *topology, s lifecycle.State) *lifecycle.Vi
 func (c *Core) reports(t *topology) (r lifecycle.Reports) {
 	r.Tasks, r.Missing = c.taskStates(t)
 	return r
+}
+
+// taskStates returns how all tasks stand by the newest heartbeats, or why not.
+func (c *Core) taskStates(t *topology) (all []status.Task, missing string) {
+	for p, w := range t.placed {
+		if !c.responsive(w) || w.heartbeat.Revision != t.revision {
+			return nil, "worker " + slot(p).String() + " has sent no heartbeat yet"
+		}
+		for _, alias := range p.Tasks {
+			k := slices.IndexFunc(w.heartbeat.Tasks, func(its status.Task) bool { return its.Alias == alias })
+			if k < 0 || w.heartbeat.Tasks[k].Incarnation == 0 {
+				return nil, "task " + alias.String() + " has yet to begin"
+			}
+			all = append(all, w.heartbeat.Tasks[k])
+		}
+	}
+	if n := t.unplaced(); n > 0 {
+		return nil, fmt.Sprintf("%d of %d tasks are placed nowhere", n, len(t.record.Spec.Tasks()))
+	}
+	return all, ""
+}
+
+// unplaced returns how many tasks have no place.
+func (t *topology) unplaced() int {
+	n := len(t.record.Spec.Tasks())
+	for i := range t.record.Placement {
+		n -= len(t.record.Placement[i].Tasks)
+	}
+	return n
 }
 
 // perform returns the write that carries a decision out; nil if it is to wait.
@@ -59,8 +87,6 @@ func (c *Core) perform(now time.Time, t *topology, d lifecycle.Decision) *Write 
 		return t.write(next, news(now, "all tasks have snapshots of their own: savepoint %s is not needed any more", r.Start.ID))
 	case onProbation(r):
 		return t.started(now)
-	case r.Rescale != nil:
-		return c.performRescale(now, t, d)
 	case d.Do == lifecycle.Park:
 		return c.park(now, t, d.Next)
 	case r.Handover.Saves() && d.Do != lifecycle.Pass:

@@ -55,25 +55,10 @@ func (t *topology) lostTuples() (all []cluster.LostTuples) {
 	return all
 }
 
-// lostBeforeRescale returns the counts that the tasks of another instance will not include: those of operators whose
-// tasks begin empty, and older ones.
-func (t *topology) lostBeforeRescale(to *cluster.Spec) (all []cluster.LostTuples) {
-	for _, l := range t.lostTuples() {
-		if o := t.record.Spec.Operator(l.Operator); o != nil && o.Parallel == to.Operator(l.Operator).Parallel {
-			l = cluster.LostOf(t.record.LostTuples, l.Operator)
-		}
-		if !l.None() {
-			all = append(all, l)
-		}
-	}
-	return all
-}
-
-// lostBeforeMove is the same for a handover. Its savepoint has the counts of each operator, and the
-// tasks of the step that takes its place begin with them.
+// lostBeforeMove returns the counts that the tasks of the next instance will not include. The savepoint has the counts
+// of each operator, and the tasks of the step that takes its place begin with them.
 func (t *topology) lostBeforeMove(to *cluster.Successor) (all []cluster.LostTuples) {
-	// A step that is no operator any more may be fused into one. Only the workers can tell, and
-	// those of release 0.2 do so only in words.
+	// A step that is no operator any more may be fused into one. Only the workers can tell.
 	changes := strings.Split(t.next.changes(), ", ")
 	for _, l := range t.lostTuples() {
 		heir := cmp.Or(to.Choices.Rename[l.Operator], l.Operator)

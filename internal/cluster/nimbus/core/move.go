@@ -32,7 +32,7 @@ type moveTimes struct{ began, progress time.Time }
 // pinned reports whether the tasks of a topology must stay where they are just now.
 func pinned(r *cluster.Record) bool {
 	h := r.Handover
-	return r.Status == cluster.Killing || r.Rescale != nil || h != nil && h.Step != cluster.Resuming && h.Step != lifecycle.Starting
+	return r.Status == cluster.Killing || h != nil && h.Step != cluster.Resuming && h.Step != lifecycle.Starting
 }
 
 // incoming returns how many tasks are about to move.
@@ -100,7 +100,7 @@ func (c *Core) startMove(now time.Time, t *topology, direct *Write, why cluster.
 		switch h := c.hosts[l[i].Supervisor]; {
 		case len(l[i].Incoming) == 0:
 		case h.barred():
-			return t.write(direct.Record, append(direct.Events, assigned(now, "the tasks move without standbys: supervisor %s is of an earlier release", l[i].Supervisor))...)
+			return t.write(direct.Record, append(direct.Events, assigned(now, "the tasks move without standbys: supervisor %s is drained or removed", l[i].Supervisor))...)
 		case !u.fits(h, schedule.Resources{}):
 			return t.write(direct.Record, append(direct.Events, assigned(now, "the tasks move without standbys: supervisor %s has no room for them", h.Name))...)
 		}
@@ -147,7 +147,7 @@ func (c *Core) advanceMove(now time.Time, t *topology) *Write {
 	if loading {
 		t.move.progress = now
 	}
-	if awaited > 0 && r.Spec.Standbys && now.Sub(t.move.progress) < moveStall && now.Sub(t.move.began) < moveLimit {
+	if awaited > 0 && now.Sub(t.move.progress) < moveStall && now.Sub(t.move.began) < moveLimit {
 		return nil
 	}
 	l := t.layout()

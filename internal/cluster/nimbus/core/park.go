@@ -2,8 +2,6 @@ package core
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
@@ -28,12 +26,12 @@ const (
 type inspection struct{ ready, asked time.Time }
 
 // unparkable returns why no operator of a topology can be parked; "" if they can.
-func (c *Core) unparkable(t *topology) string {
+func (t *topology) unparkable() string {
 	switch r, s := t.record, t.record.Lifecycle(); {
 	case r.Spec.Strategy != "backtrack":
 		return "its strategy is " + r.Spec.Strategy + ", not backtrack"
-	case r.Spec.Savepoint < cluster.FlightVersion || s.Outdated():
-		return "its program or its log is of an earlier release"
+	case s.Outdated():
+		return "its log has the rules of an older format"
 	case r.Next() != nil:
 		return "it is being drained for another program"
 	}
@@ -47,25 +45,13 @@ func (c *Core) unparkable(t *topology) string {
 			}
 		}
 	}
-	return c.hostWithoutParking()
-}
-
-// hostWithoutParking names a supervisor that would refuse a record that UsesParking; "" if there
-// is none. Each reads all records. Those named first are looked at first.
-func (c *Core) hostWithoutParking(first ...string) string {
-	for _, name := range append(first, slices.Sorted(maps.Keys(c.hosts))...) {
-		if h := c.hosts[name]; c.up(h) && h.heartbeat != nil && h.owns(h.heartbeat) && !h.heartbeat.Parks {
-			return "supervisor " + name + " has yet to be started with this release"
-		}
-	}
 	return ""
 }
 
 // parks reports whether a topology has a handover that may go around operators.
-func (c *Core) parks(t *topology) bool {
+func (t *topology) parks() bool {
 	h := t.record.Handover
-	return h.Saves() && h.Kind != cluster.ForPoint && c.unparkable(t) == "" &&
-		(h.Next == nil || h.Next.Spec.Savepoint >= cluster.FlightVersion)
+	return h.Saves() && h.Kind != cluster.ForPoint && t.unparkable() == ""
 }
 
 // suspects returns the operators of the workers that keep ending. Exits alone are not enough: a
@@ -118,7 +104,7 @@ func (c *Core) Inspect(now time.Time, name string) *Write {
 	t.inquiry.asked = now
 	next := t.withoutPoint().change()
 	next.Parked = next.Parked.With(t.suspects()...).With(t.operators(mute)...)
-	if next.Parked == t.record.Parked || idle(next) != nil || c.unparkable(t) != "" {
+	if next.Parked == t.record.Parked || idle(next) != nil || t.unparkable() != "" {
 		return nil
 	}
 	return t.write(next, news(now, "parked, so that the state can be read: %s", next.Parked))
@@ -130,7 +116,7 @@ func (c *Core) Unreadable(name string, task msgid.Alias) error {
 	if t == nil || !t.has(func(its *status.Task) bool { return its.Alias == task && its.State == status.Failed }) {
 		return nil
 	}
-	if why := c.unparkable(t); why != "" {
+	if why := t.unparkable(); why != "" {
 		return cluster.CodeConflict.Errorf("%s has failed, and the state of task %s cannot be read, since %s: remove the cause and activate it", name, task, why)
 	}
 	return nil

@@ -6,18 +6,9 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/lifecycle"
-	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/status/health"
-	"github.com/askback/askback/msgid"
 )
-
-// parking returns the submission of a program that knows parking.
-func parking(letter string, plan uint64) *cluster.SubmitRequest {
-	q := program(letter, plan)
-	q.Spec.Savepoint = cluster.FlightVersion
-	return q
-}
 
 // afflict gives the first instance's tasks of "count" a state, unless they are parked.
 func (h *handing) afflict(state status.State) {
@@ -31,22 +22,22 @@ func (h *handing) afflict(state status.State) {
 }
 
 func TestFailureWithinUpgrade(t *testing.T) {
-	h := newHanding(t, parking("a", 1), "a", "b")
-	h.must(h.upgrade(parking("b", 2)))
+	h := newHanding(t, program("a", 1), "a", "b")
+	h.must(h.upgrade(program("b", 2)))
 	h.until(lifecycle.Draining)
 	unflushed := h.record().Successor().Instance
 	h.afflict(status.Failed)
 	h.until(lifecycle.Cutting)
-	if r := h.record(); r.Handover.Attempt != 1 || r.Successor().Instance == unflushed || !r.UsesParking() {
+	if r := h.record(); r.Handover.Attempt != 1 || r.Successor().Instance == unflushed || r.Parked != "count" {
 		t.Errorf("it has %+v", r.Handover)
 	}
-	if result, r := h.ends(""), h.record(); result.Parked != "count" || r.Parked != "" || !r.Lifecycle().Flush() || !r.UsesParking() {
+	if result, r := h.ends(""), h.record(); result.Parked != "count" || r.Parked != "" || !r.Lifecycle().Flush() {
 		t.Errorf("it has ended with %+v as %+v", result, r)
 	}
 }
 
 func TestInspectionEnds(t *testing.T) {
-	h := newHanding(t, parking("a", 1), "a")
+	h := newHanding(t, program("a", 1), "a")
 	if h.core.Inspect(h.now, "job") != nil {
 		t.Fatal("a question parks a healthy topology")
 	}
@@ -58,7 +49,7 @@ func TestInspectionEnds(t *testing.T) {
 			t.Fatal("it is not parked while a user asks")
 		}
 	}
-	if h.pass(3 * time.Second); h.record().UsesParking() {
+	if h.pass(3 * time.Second); h.record().Parked != "" {
 		t.Error("it stays parked")
 	}
 	for range 13 {
@@ -66,13 +57,13 @@ func TestInspectionEnds(t *testing.T) {
 		h.fault = nil
 		h.pass(5 * time.Second)
 	}
-	if h.record().UsesParking() {
+	if h.record().Parked != "" {
 		t.Error("a user who polls keeps it parked")
 	}
 }
 
 func TestActivationKeepsHandoverParked(t *testing.T) {
-	h := newHanding(t, parking("a", 1), "a")
+	h := newHanding(t, program("a", 1), "a")
 	h.afflict(status.Failed)
 	h.pass(time.Second)
 	h.must(h.save("s", false))
@@ -86,39 +77,23 @@ func TestActivationKeepsHandoverParked(t *testing.T) {
 }
 
 func TestStoppedStaysParked(t *testing.T) {
-	h := newHanding(t, parking("a", 1), "a")
+	h := newHanding(t, program("a", 1), "a")
 	h.afflict(status.Failed)
 	h.must(h.save("s", true))
 	h.ends("")
 	h.pass(11 * time.Second)
-	q := parking("b", 1)
+	q := program("b", 1)
 	q.Resume = true
 	h.refuses(h.ask(q), "upgrade it, or activate it first")
 	h.must(h.upgrade(q))
 	h.ends("")
 }
 
-func TestEarlierReleasesAndParking(t *testing.T) {
+func TestFailedJobIsUpgraded(t *testing.T) {
 	h := newHanding(t, program("a", 1), "a", "b")
-	h.must(h.upgrade(parking("b", 2)))
-	h.ends("")
-	h.must(h.rollback("back")) // nothing is in flight
-	h.ends("")
-
-	h = newHanding(t, parking("a", 1), "a", "b")
 	h.afflict(status.Failed)
 	h.pass(time.Second)
-	h.refuses(h.upgrade(program("b", 2)), "build the program with this release")
-	h.outdated = "b"
-	h.pass(time.Second)
-	other := parking("c", 1)
-	other.Spec.Name, other.From = "other", &savepoint.Manifest{ID: "upload", Job: "j", Flights: []savepoint.Flight{{}}}
-	for _, err := range []error{h.save("s", false), h.ask(other), h.core.Unreadable("job", msgid.Alias{Operator: "count"})} {
-		h.refuses(err, "supervisor b has yet to be started with this release")
-	}
-	h.outdated = ""
-	h.pass(time.Second)
-	h.must(h.upgrade(parking("b", 2)))
+	h.must(h.upgrade(program("b", 2)))
 	if h.ends(""); h.record().Status != cluster.Active {
 		t.Errorf("it is %s", h.record().Status)
 	}

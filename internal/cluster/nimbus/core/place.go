@@ -86,7 +86,7 @@ func (c *Core) losses(now time.Time) losses {
 // inOrder returns the topologies that run in the order of their submission.
 func (c *Core) inOrder() []*topology {
 	all := slices.Collect(maps.Values(c.topologies))
-	all = slices.DeleteFunc(all, func(t *topology) bool { return !t.record.Status.Running() })
+	all = slices.DeleteFunc(all, func(t *topology) bool { return !t.record.HasWorkers() })
 	slices.SortFunc(all, func(a, b *topology) int {
 		return cmp.Or(a.record.Submitted.Compare(b.record.Submitted), cmp.Compare(a.record.Spec.Name, b.record.Spec.Name))
 	})

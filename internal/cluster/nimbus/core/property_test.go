@@ -24,6 +24,7 @@ func TestProperties(t *testing.T) {
 		t.Repeat(map[string]func(*rapid.T){
 			"submit": func(t *rapid.T) {
 				q := request(name.Draw(t, "name"), rapid.IntRange(1, 4).Draw(t, "workers"))
+				q.Spec.Operators[1].Log = false // so a rebalance moves its tasks at once, without standbys
 				s, first, _, err := w.core.Admit(q)
 				if err == nil && first {
 					w.accept(s, "")

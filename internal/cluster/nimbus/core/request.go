@@ -72,7 +72,7 @@ func (c *Core) Kill(now time.Time, q *cluster.KillRequest) (*Write, *cluster.Rec
 
 // killing turns a record into one that ends.
 func (t *topology) killing(now time.Time, next *cluster.Record) *cluster.Record {
-	next.Status, next.Since, next.Reason, next.Rescale = cluster.Killing, wall(now), "", nil
+	next.Status, next.Since, next.Reason = cluster.Killing, wall(now), ""
 	next.Drain = withoutNext(next.Drain)
 	endHandover(now, next, "the topology was killed")
 	return next
@@ -118,9 +118,6 @@ func (c *Core) Activate(now time.Time, name string, active bool) (*Write, *clust
 	if active {
 		to, from = cluster.Active, []cluster.Status{cluster.Inactive, cluster.Failed}
 	}
-	if t.record.Rescale != nil {
-		return nil, nil, cluster.CodeUnavailable.Errorf("%s comes to a standstill for other numbers of tasks: try again in a moment", name)
-	}
 	if t.record.Status == to {
 		return nil, t.record, nil
 	}
@@ -150,8 +147,8 @@ func (c *Core) Rebalance(now time.Time, q *cluster.RebalanceRequest) (*Write, *c
 	if t.record.Status == cluster.Completed || t.record.Status == cluster.Killing {
 		return nil, nil, cluster.CodeConflict.Errorf("%s: it cannot be placed afresh", statusSince(t.record))
 	}
-	if t.record.Rescale != nil {
-		return nil, nil, cluster.CodeUnavailable.Errorf("%s comes to a standstill for other numbers of tasks: try again in a moment", q.Name)
+	if err := checkNotWaiting(t.record); err != nil {
+		return nil, nil, err
 	}
 	t = t.withoutPoint()
 	if h := t.record.Handover; h != nil && h.Step != cluster.Resuming && h.Step != lifecycle.Starting {

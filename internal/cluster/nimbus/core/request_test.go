@@ -59,7 +59,7 @@ func TestResume(t *testing.T) {
 	}
 	before := *w.submit("words", 1)
 	for name, change := range map[string]func(*cluster.SubmitRequest){
-		"plan":     func(q *cluster.SubmitRequest) { q.Spec.Plan++ },
+		"plan":     func(q *cluster.SubmitRequest) { q.Spec.Versions = []cluster.Version{{Format: 9, Plan: 1}} },
 		"strategy": func(q *cluster.SubmitRequest) { q.Spec.Strategy = "barrier" },
 	} {
 		other := *repaired
@@ -148,18 +148,7 @@ func TestResumeOfEveryStatus(t *testing.T) {
 			w.accept(s, "bert")
 			w.settle()
 		}, cluster.CodeConflict},
-		"rescaling": {func(w *world) { w.rescale(4) }, cluster.CodeUnavailable},
-		"rescaled": {func(w *world) {
-			as := w.rescale(4)
-			w.stand(7)
-			for range 50 {
-				if w.core.Record("words").Instance == as {
-					return
-				}
-				w.pass(100 * time.Millisecond)
-			}
-			t.Fatal("it is not rescaled")
-		}, cluster.CodeConflict},
+		"rescaling": {func(w *world) { w.beginRescale(4) }, cluster.CodeConflict},
 	}
 	repaired := func() *cluster.SubmitRequest {
 		q := request("words", 2)
@@ -178,12 +167,6 @@ func TestResumeOfEveryStatus(t *testing.T) {
 				want = "" // it is that one which goes on
 			}
 			q := repaired()
-			if name == "rescaled" {
-				if _, _, _, err := w.core.Admit(q); refused(err) != want {
-					t.Errorf("with its own numbers of tasks: %v", err)
-				}
-				q.Spec, want = three(4), ""
-			}
 			if _, _, _, err := w.core.Admit(q); refused(err) != want || (err == nil) != (want == "") {
 				t.Errorf("admitted with %v, want code %q", err, want)
 			}

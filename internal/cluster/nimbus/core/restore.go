@@ -38,7 +38,10 @@ func (c *Core) Restore(now time.Time, q *cluster.RestoreRequest) (*Write, *clust
 
 // restorable returns an error unless a program can begin from the restore point now.
 func restorable(r *cluster.Record, program *cluster.Spec) error {
-	why, remedy := unfit(program, r.Spec.Savepoint)
+	if err := checkNotWaiting(r); err != nil {
+		return err
+	}
+	why, remedy := unfit(program)
 	start := lifecycle.Decide(
 		lifecycle.Stored{Log: true, Point: r.Point != nil},
 		lifecycle.Wanted{Restore: true, Imports: why == ""},

@@ -89,3 +89,53 @@ func (c *Core) Logs() (all []*cluster.Record) {
 	}
 	return all
 }
+
+// retireInstances begins to wait for the silence of instances that a record no longer speaks of.
+func (c *Core) retireInstances(was, is *cluster.Record) {
+	old := []cluster.Instance{was.Instance}
+	if was.From != nil {
+		old = append(old, was.From.Instance)
+	}
+	if i := nextInstance(was); i != "" {
+		old = append(old, i)
+	}
+	for _, i := range old {
+		switch {
+		case is != nil && usesLog(is, i):
+		case i == was.Instance:
+			c.retireLog(was)
+		case c.retired[i] == nil:
+			c.retired[i] = &retiredLog{last: c.clock.now}
+		}
+	}
+}
+
+// usesLog reports whether a record needs the log of an instance.
+func usesLog(r *cluster.Record, i cluster.Instance) bool {
+	return r.Instance == i || r.From != nil && r.From.Instance == i || nextInstance(r) == i
+}
+
+// settleOrigin gives up the log of Record.From when no task needs it.
+func (t *topology) settleOrigin(now time.Time) *Write {
+	from := t.record.From
+	if from == nil || !t.haveSnapshots() {
+		return nil
+	}
+	next := t.change()
+	next.From = nil
+	const text = "all tasks have snapshots of their own: the log of %s is not needed any more"
+	return t.write(next, news(now, text, from.Instance))
+}
+
+// haveSnapshots reports whether all tasks have snapshots of their own.
+func (t *topology) haveSnapshots() bool {
+	n := 0
+	for p, w := range t.placed {
+		for _, its := range w.tasks() {
+			if its.HasSnapshot && slices.Contains(p.Tasks, its.Alias) {
+				n++
+			}
+		}
+	}
+	return n == len(t.record.Spec.Tasks())
+}

@@ -1,16 +1,11 @@
 package core
 
 import (
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/msgid"
 )
-
-// scrubFormat is the first stored format whose programs know cluster.Export.NoSamples.
-const scrubFormat = 8
 
 // Scrub decides that the state of a topology moves to another instance of the same program. As after any handover, the
 // log, the restore points and the workers' files of the earlier instance are deleted whole, and with them all that is
@@ -27,30 +22,13 @@ func (c *Core) Scrub(now time.Time, q *cluster.ScrubRequest) (*Write, *cluster.R
 	if err := c.exportable(t); err != nil {
 		return nil, nil, err
 	}
-	switch host := c.hostWithoutScrubs(); {
-	case r.Status == cluster.Failed:
+	if r.Status == cluster.Failed {
 		return nil, nil, cluster.CodeConflict.Errorf("%s: repair it before it is scrubbed", statusSince(r))
-	case r.Written.Format < scrubFormat:
-		return nil, nil, cluster.CodeConflict.Errorf("%s has the log of an earlier release of Askback: "+
-			"build its program with this release, and upgrade to it first", q.Name)
-	case host != "":
-		return nil, nil, cluster.CodeConflict.Errorf("supervisor %s is of an earlier release of Askback: "+
-			"start it again with this release, its workers go on meanwhile", host)
 	}
 	next := &cluster.Successor{Deploy: r.Deploy(), Parallel: r.Parallel, Rescaled: r.Rescaled}
 	next.Spec.Plan = r.Plan() // not that of the instance's frames
 	w := c.begin(now, t, &cluster.Handover{Kind: cluster.ForScrub, Nonce: q.Nonce, Next: next}, "")
 	return w, w.Record, nil
-}
-
-// hostWithoutScrubs names a supervisor whose workers would write their samples in a scrub; "" if there is none.
-func (c *Core) hostWithoutScrubs() string {
-	for _, name := range slices.Sorted(maps.Keys(c.hosts)) {
-		if h := c.hosts[name]; c.up(h) && h.heartbeat != nil && h.owns(h.heartbeat) && !h.heartbeat.Scrubs {
-			return name
-		}
-	}
-	return ""
 }
 
 // scrubbed reports whether a store was written before a scrub of a record, which may be nil. The leader of that scrub

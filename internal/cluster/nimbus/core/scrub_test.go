@@ -14,20 +14,8 @@ func (h *handing) scrub(nonce string) error {
 	return h.decided(h.core.Scrub(h.now, &cluster.ScrubRequest{Name: "job", Nonce: nonce}))
 }
 
-// Programs and supervisors of earlier releases would keep the samples, so a scrub refuses them.
 func TestScrub(t *testing.T) {
 	h := newHanding(t, program("a", 1), "a", "b")
-	h.refuses(h.scrub("early"), "build its program with this release")
-
-	q := program("a", 1)
-	q.Spec.Versions[0].Format = 8
-	h = newHanding(t, q, "a", "b")
-	h.outdated = "b"
-	h.pass(time.Second)
-	h.refuses(h.scrub("mixed"), "supervisor b is of an earlier release")
-
-	h.outdated = ""
-	h.pass(time.Second)
 	h.must(h.scrub("scrub"))
 	h.until(lifecycle.Loading)
 	if x := h.record().Handover.Export(); !x.NoSamples {
@@ -46,9 +34,7 @@ func TestScrub(t *testing.T) {
 
 // The leader of a scrub may end before it has deleted the earlier restore point.
 func TestNextLeaderEndsAScrub(t *testing.T) {
-	q := program("a", 1)
-	q.Spec.Versions[0].Format = 8
-	h := newHanding(t, q, "a", "b")
+	h := newHanding(t, program("a", 1), "a", "b")
 	h.must(h.save("backup", false))
 	read := h.ends("").ID
 	before := h.now

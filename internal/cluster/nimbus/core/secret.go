@@ -2,7 +2,6 @@ package core
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -32,12 +31,12 @@ func (c *Core) Secret(now time.Time, q *cluster.SecretRequest) (*Write, *cluster
 	case had.ID != q.Of:
 		return nil, nil, cluster.CodeConflict.Errorf("the secrets of %s were changed meanwhile: ask again", q.Name)
 	case !c.ready(now):
-		return nil, nil, awaitsHosts()
+		return nil, nil, cluster.CodeUnavailable.Errorf("nimbus has just begun to lead, and waits for its supervisors")
 	case q.ID != q.Of && c.revoked(r.Artefact):
 		return nil, nil, cluster.CodeConflict.Errorf("the user who signed the program of %s is revoked, so its "+
 			"workers could not restart: run \"askback adopt %[1]s\" first, or upgrade it", q.Name)
 	}
-	if why := cmp.Or(c.hostWithoutKept(), c.lacksKey(has, r.Tags), c.hostWithoutAnyKey(r, given)); why != "" {
+	if why := cmp.Or(c.lacksKey(has, r.Tags), c.hostWithoutAnyKey(r, given)); why != "" {
 		return nil, nil, cluster.CodeConflict.Errorf("the secrets of %s stay as they are: %s", q.Name, why)
 	}
 	with, text := r.Deploy().WithSecrets(has), secretNews(q, given.Names())
@@ -60,7 +59,7 @@ func (c *Core) Secret(now time.Time, q *cluster.SecretRequest) (*Write, *cluster
 // movable reports whether the state of a topology can move to another instance. It cannot if a worker does not come to
 // run, which a secret may be the cause of.
 func (c *Core) movable(t *topology) bool {
-	if why, _ := c.immobile(t); why != "" || onProbation(t.record) {
+	if why, _ := t.immobile(); why != "" || onProbation(t.record) {
 		return false
 	}
 	for _, w := range t.placed {
@@ -80,11 +79,6 @@ func (t *topology) restartWith(now time.Time, with cluster.Deploy, text string) 
 		become(next, cluster.Active, wall(now))
 	}
 	return t.write(next, news(now, "%s", text))
-}
-
-// awaitsHosts is the refusal of a leader that does not know yet what its supervisors can do.
-func awaitsHosts() error {
-	return cluster.CodeUnavailable.Errorf("nimbus has just begun to lead, and waits for its supervisors")
 }
 
 func secretNews(q *cluster.SecretRequest, given []string) string {
@@ -134,7 +128,7 @@ func retire(p *cluster.Previous, names []string) *cluster.Previous {
 
 // inherit returns the next program of a topology with the secrets that it is to get. Those of a new program replace
 // the job's. In a rollback the job's are the newer ones.
-func (c *Core) inherit(now time.Time, r *cluster.Record, next cluster.Deploy, back bool) (cluster.Deploy, error) {
+func (c *Core) inherit(r *cluster.Record, next cluster.Deploy, back bool) (cluster.Deploy, error) {
 	had, brought := r.Secrets(), next.Secrets()
 	all := brought.Over(had)
 	if back {
@@ -144,24 +138,5 @@ func (c *Core) inherit(now time.Time, r *cluster.Record, next cluster.Deploy, ba
 		return next, cluster.CodeConflict.Errorf("%s keeps its program: %s", r.Spec.Name, why)
 	}
 	with := next.WithSecrets(all)
-	switch why := c.hostWithoutKept(); {
-	case with.Kept != nil && !c.ready(now):
-		return next, awaitsHosts()
-	case why == "" || with.Kept == nil:
-		return with, refuseExcess(with)
-	case back:
-		return next, cluster.CodeConflict.Errorf("the earlier program of %s cannot get the present secrets, since %s; "+
-			"or give that program and its secrets to \"askback upgrade\"", r.Spec.Name, why)
-	}
-	return next, nil // as in that supervisor's release; Description.Keeps has told the user
-}
-
-// hostWithoutKept names a supervisor that would refuse a record that UsesKept; "" if there is none.
-func (c *Core) hostWithoutKept() string {
-	for _, name := range slices.Sorted(maps.Keys(c.hosts)) {
-		if h := c.hosts[name]; c.up(h) && h.heartbeat != nil && !h.heartbeat.Keeps {
-			return "supervisor " + name + " has yet to be started with this release"
-		}
-	}
-	return ""
+	return with, refuseExcess(with)
 }

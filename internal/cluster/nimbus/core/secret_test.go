@@ -90,21 +90,12 @@ func TestSecretsThroughUpgradeAndRollback(t *testing.T) {
 	h.hasSecrets("token=b db=new")
 }
 
-// Release 0.3 has stored the earlier program with its secrets, and may still have a supervisor.
-func TestSecretsBesideRelease03(t *testing.T) {
+// A stored record may have the earlier program with all of its secrets.
+func TestRollbackKeepsTheNewerSecrets(t *testing.T) {
 	h := newHanding(t, withSecrets("a", 1, "db", "token"), "h1", "h2")
-	h.forgetful = "h2"
-	h.pass(time.Second)
-	h.refuses(h.secret(h.secretRequest("new", "db")), "supervisor h2 has yet to be started")
 	h.must(h.upgrade(withSecrets("b", 2, "token")))
 	h.ends("")
-	if h.hasSecrets("token=b"); h.record().UsesKept() {
-		t.Error("the supervisor would refuse the record")
-	}
 	h.record().Previous.Deploy = h.first.Deploy()
-	h.refuses(h.rollback("back"), "cannot get the present secrets")
-	h.forgetful = ""
-	h.pass(time.Second)
 	h.must(h.rollback("back"))
 	h.ends("")
 	h.hasSecrets("db=a token=b")
@@ -160,18 +151,6 @@ func TestProgramWithSecretsForARetiredKeyIsRefused(t *testing.T) {
 	h.refuses(h.resume(q), "no supervisor can open db")
 	q.Sealed.For = "new"
 	h.must(h.resume(q))
-}
-
-// A supervisor of release 0.3 reads no record at all if one has kept secrets.
-func TestNewLeaderKeepsNoSecretsBeforeItKnowsItsSupervisors(t *testing.T) {
-	h := newHanding(t, withSecrets("a", 1, "db"), "h1", "h2")
-	h.forgetful = "h2"
-	h.lead()
-	q := program("b", 1)
-	q.Resume = true
-	if err := h.resume(q); refused(err) != cluster.CodeUnavailable || h.record().UsesKept() {
-		t.Fatalf("got %v, and kept secrets: %v", err, h.record().UsesKept())
-	}
 }
 
 // resume is ask for a submission that may be refused after its preparation.

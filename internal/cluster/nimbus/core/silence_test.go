@@ -10,9 +10,9 @@ import (
 // A punctual host is given up after half a second, and one whose signs of life come with gaps after three times the longest.
 func TestDetectionFollowsGaps(t *testing.T) {
 	for name, test := range map[string]struct{ keepalive, after time.Duration }{
-		"punctual":                     {cluster.KeepaliveEvery, cluster.Detection},
-		"late":                         {300 * time.Millisecond, 900 * time.Millisecond},
-		"an older program: heartbeats": {0, 3 * cluster.HeartbeatEvery},
+		"punctual":        {cluster.KeepaliveEvery, cluster.Detection},
+		"late":            {300 * time.Millisecond, 900 * time.Millisecond},
+		"only heartbeats": {0, 3 * cluster.HeartbeatEvery},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, "a", "b", "c")

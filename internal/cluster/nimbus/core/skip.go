@@ -27,30 +27,10 @@ func (c *Core) Skip(now time.Time, q *cluster.SkipRequest) (*Write, *cluster.Rec
 	default:
 		return nil, nil, cluster.CodeConflict.Errorf("%s has failed at tuple %s, not at %.80q: see \"askback describe %[1]s\"", q.Name, f.Skip, q.Tuple)
 	}
-	if !c.ready(now) { // the releases of the supervisors are not known yet
-		return nil, nil, cluster.CodeUnavailable.Errorf("nimbus has just begun to lead, and waits for its supervisors' heartbeats")
-	}
-	if why := c.unskippable(r); why != "" {
-		return nil, nil, cluster.CodeConflict.Errorf("%s would fail at the tuple again, since %s: do that, and skip again; its workers go on meanwhile", q.Name, why)
-	}
 	w, next, err := c.Activate(now, q.Name, true)
 	if w != nil {
 		next.Skips = append(slices.Clone(r.Skips[max(0, len(r.Skips)+1-mostSkips):]), q.Tuple)
 		w.Events[0].Text += ", and skips tuple " + q.Tuple
 	}
 	return w, next, err
-}
-
-// unskippable names a supervisor that would not pass Record.Skips on to the failed task; "" if there
-// is none. A task whose host is silent may move to any other.
-func (c *Core) unskippable(r *cluster.Record) string {
-	for _, p := range r.Placement {
-		if h := c.hosts[p.Supervisor]; slices.Contains(p.Tasks, r.Failure.Task) && h != nil && c.up(h) && h.heartbeat != nil {
-			if h.heartbeat.Parks {
-				return ""
-			}
-			return c.hostWithoutParking(p.Supervisor)
-		}
-	}
-	return c.hostWithoutParking()
 }

@@ -16,14 +16,12 @@ import (
 // wantsStandby reports whether the program declares a standby for a task.
 func (t *topology) wantsStandby(alias msgid.Alias) bool {
 	o := t.record.Spec.Operator(alias.Operator)
-	return o != nil && o.Standby && t.record.Status.Running()
+	return o != nil && o.Standby && t.record.HasWorkers()
 }
 
 // unfollowable returns why no standby can be made for a topology just now; "" if one can.
 func unfollowable(r *cluster.Record) string {
 	switch {
-	case !r.Spec.Standbys:
-		return "its program is of an earlier release of Askback: build it with this one"
 	case r.Status == cluster.Killing:
 		return "the topology is being killed"
 	case (r.Start != nil || r.From != nil) && r.Status != cluster.Active:
@@ -35,9 +33,7 @@ func unfollowable(r *cluster.Record) string {
 }
 
 // barred reports whether a host is known to be no place for standbys. Silence alone does not bar it.
-func (h *host) barred() bool {
-	return h == nil || h.Drained || h.heartbeat != nil && !h.heartbeat.Standbys
-}
+func (h *host) barred() bool { return h == nil || h.Drained }
 
 // placeStandbys removes the standbys that cannot stay, and places those that are missing. It returns
 // one write at most, since the room that it takes counts as free until it is stored.
@@ -107,8 +103,6 @@ func (c *Core) standbySlot(t *topology, l layout, u *usage, home *cluster.Placem
 			why = "is drained"
 		case !c.up(h):
 			why = "is silent"
-		case h.barred():
-			why = "is of an earlier release"
 		case slices.ContainsFunc(t.record.Tags, func(tag string) bool { return !slices.Contains(h.Tags, tag) }):
 			why = "lacks a tag of the topology"
 		case !u.fits(h, t.need(alias)):

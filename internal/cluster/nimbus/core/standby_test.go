@@ -19,7 +19,7 @@ import (
 func (w *world) submitState(name string, workers int, standby bool, memory int64) {
 	w.Helper()
 	q := request(name, workers)
-	q.Spec.Standbys, q.Spec.Operators[1].Standby, q.Spec.Operators[1].Cache = true, standby, memory
+	q.Spec.Operators[1].Standby, q.Spec.Operators[1].Cache = standby, memory
 	q.Nonce += fmt.Sprint(w.revision)
 	w.keeps["count"] = status.KeyState
 	s, _, _, err := w.core.Admit(q)
@@ -80,11 +80,7 @@ func TestStandbysNeedRoom(t *testing.T) {
 	w.resize("a", 1, 0)
 	w.submitState("words", 1, true, 100)
 	w.lacksStandby("words", "start a second supervisor")
-	w.outdated = "b"
 	w.resize("b", 1, 150)
-	w.lacksStandby("words", "b is of an earlier release")
-	w.outdated = ""
-	w.pass(time.Second)
 	w.lacksStandby("words", "b has too little memory")
 	w.holds("words", "a/0:4+0 b/0:0+1")
 	w.resize("b", 1, 200)

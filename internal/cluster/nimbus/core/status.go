@@ -15,6 +15,9 @@ import (
 func (c *Core) changeStatus(now time.Time) (writes []Write) {
 	for _, name := range slices.Sorted(maps.Keys(c.topologies)) {
 		t := c.topologies[name]
+		if t.record.Waits() {
+			continue
+		}
 		if t.record.Handover.Is(cluster.ForRestore) { // whatever its own tasks do
 			if w := c.advanceRestore(now, t); w != nil {
 				return append(writes, *w) // it may take slots
@@ -29,7 +32,7 @@ func (c *Core) changeStatus(now time.Time) (writes []Write) {
 			}
 		case cluster.Active, cluster.Inactive:
 			if w = c.changeTaskStatus(now, t); w == nil {
-				w = t.settleRescale(now)
+				w = t.settleOrigin(now)
 			}
 			if w == nil {
 				w = t.advanceResuming(now)
@@ -63,9 +66,9 @@ func (c *Core) changeStatus(now time.Time) (writes []Write) {
 }
 
 func (c *Core) changeTaskStatus(now time.Time, t *topology) *Write {
-	if reason, failure := t.failureReason(); reason != "" && !c.parks(t) {
+	if reason, failure := t.failureReason(); reason != "" && !t.parks() {
 		next := t.change()
-		next.Status, next.Since, next.Reason, next.Failure, next.Rescale = cluster.Failed, wall(now), reason, failure, nil
+		next.Status, next.Since, next.Reason, next.Failure = cluster.Failed, wall(now), reason, failure
 		next.Drain = withoutNext(next.Drain)
 		endHandover(now, next, failedDuring(next))
 		next.Reason += wayOut(next)
@@ -74,7 +77,7 @@ func (c *Core) changeTaskStatus(now time.Time, t *topology) *Write {
 	if c.complete(t) {
 		next := t.change()
 		next.Status, next.Since, next.Reason = cluster.Completed, wall(now), t.summary(now)
-		next.Placement, next.Shortage, next.Rescale, next.LostTuples = nil, "", nil, t.lostTuples()
+		next.Placement, next.Shortage, next.LostTuples = nil, "", t.lostTuples()
 		next.Totals, next.Drain, next.Start, next.Previous = t.totals(), nil, nil, nil
 		next.Move, next.Point = "", nil
 		endHandover(now, next, completedDuring(next))

@@ -27,7 +27,6 @@ func TestStories(t *testing.T) {
 		"life":     life,
 		"loss":     loss,
 		"failures": failures,
-		"rescale":  rescale,
 		"resume":   resume,
 		"others":   others,
 		"room":     room,
@@ -383,71 +382,6 @@ func failures(w *world) {
 	w.show("words")
 }
 
-// The numbers of tasks change, or cannot.
-func rescale(w *world) {
-	w.add(cluster.Host{Name: "a", Slots: 2})
-	w.add(cluster.Host{Name: "b", Slots: 2})
-	w.pass(time.Second)
-	ask := func(parallel map[string]int, split int, workers int) {
-		q := &cluster.RebalanceRequest{Name: "words", Parallel: parallel, Workers: workers}
-		slot, all, r, err := w.core.CheckRescale(w.now, q)
-		w.story.line("may it be %v: ask %s for %v; %v, %v", parallel, slot, all, r != nil, err)
-		spec := three(split)
-		x, r, err := w.core.StartRescale(w.now, q, w.story.instance()("words"), &spec)
-		w.ask("rescale", x, r, err)
-	}
-	q := request("words", 2)
-	q.Spec = three(2)
-	s, _, _, err := w.core.Admit(q)
-	if err != nil {
-		w.Fatalf("%v", err)
-	}
-	w.accept(s, "anna")
-	w.settle()
-	w.keeps["count"] = "keyed state"
-	ask(map[string]int{"split": 4}, 4, 0)
-	w.pass(time.Second)
-	for _, parallel := range []map[string]int{{"split": 2}, {"split": 0}, {"lines": 2}, {"count": 3}, {"sum": 3}} {
-		ask(parallel, 4, 0)
-	}
-	ask(map[string]int{"split": 4}, 4, 1)
-	ask(map[string]int{"split": 4}, 3, 0)
-	w.lost[msgid.Alias{Operator: "split"}], w.lost[count0] = [4]uint64{1, 2}, [4]uint64{3, 4}
-	w.pass(time.Second)
-	ask(map[string]int{"split": 4}, 4, 0)
-	ask(map[string]int{"split": 4}, 4, 0)
-	ask(map[string]int{"split": 3}, 3, 0)
-	w.pass(31 * time.Second) // it does not come to a standstill
-	ask(map[string]int{"split": 4}, 4, 0)
-	w.stand(7)
-	w.pass(2 * time.Second)
-	clear(w.lost)
-	w.pass(time.Second)
-	w.show("words")
-	ask(map[string]int{"split": 3}, 3, 0)
-	w.rooted = true
-	w.pass(time.Second)
-	clear(w.stands)
-	ask(map[string]int{"split": 3}, 3, 0)
-	w.stand(8)
-	w.pass(3 * time.Second)
-	w.show("words")
-	w.pass(10 * time.Second)
-	w.story.line("logs to delete: %v", w.core.DeletableLogs())
-	clear(w.keeps)
-	w.pass(time.Second)
-	ask(map[string]int{"count": 3}, 3, 0) // what differs already stays so
-	x, r, err := w.core.Activate(w.now, "words", false)
-	w.ask("deactivate", x, r, err)
-	w.pass(time.Second)
-	w.state[count0] = status.Finishing
-	w.pass(time.Second)
-	ask(map[string]int{"split": 2}, 2, 0)
-	w.state[count0] = status.Failed
-	w.pass(time.Second)
-	ask(map[string]int{"split": 2}, 2, 0)
-}
-
 // A topology goes on with another program.
 func resume(w *world) {
 	w.add(cluster.Host{Name: "a", Slots: 2})
@@ -622,15 +556,7 @@ func moments(w *world) {
 	w.pass(2 * time.Second)
 
 	w.story.line("a standstill takes no longer because of other requests")
-	spec := three(3)
-	spec.Settings = q.Spec.Settings
-	ask := &cluster.RebalanceRequest{Name: "words", Parallel: map[string]int{"split": 3}}
-	for _, change := range []func(*cluster.Spec){func(s *cluster.Spec) { s.Plan = q.Spec.Plan }, func(s *cluster.Spec) { s.FrameSize++ }, func(s *cluster.Spec) { s.Name = "a.b" }, func(*cluster.Spec) {}} {
-		other := spec
-		change(&other)
-		x, r, err := w.core.StartRescale(w.now, ask, "words-00000002", &other)
-		w.ask("rescale", x, r, err)
-	}
+	w.mustDeploy("c", func(next *cluster.SubmitRequest) { next.Spec, next.Nonce = q.Spec, "drain" })
 	w.pass(20 * time.Second)
 	level("words")
 	w.pass(20 * time.Second)

@@ -24,7 +24,10 @@ func (c *Core) Admit(q *cluster.SubmitRequest) (s *Submission, first bool, r *cl
 	if err := q.Check(); err != nil {
 		return nil, false, nil, cluster.CodeBadRequest.Errorf("%v", err)
 	}
-	if err := cmp.Or(c.checkState(q), c.checkKeys(q)); err != nil {
+	if why := cluster.Mismatch("the program", q.Spec.Runtime, "the cluster"); why != "" {
+		return nil, false, nil, cluster.CodeBadRequest.Errorf("%s: rebuild it with the cluster's release of Askback", why)
+	}
+	if err := cmp.Or(checkState(q), c.checkKeys(q)); err != nil {
 		return nil, false, nil, err
 	}
 	name := q.Spec.Name
@@ -94,17 +97,16 @@ func (t *topology) resumable(q *cluster.SubmitRequest) error {
 	r, spec := t.record, &q.Spec
 	written, fits := versionFor(r, spec)
 	switch {
-	case r.Start != nil && spec.Savepoint < r.Spec.Savepoint:
-		return cluster.CodeConflict.Errorf("some tasks of %s have no snapshots of their own yet, and the program, of an earlier release of Askback, cannot read what they began from: use a later one", spec.Name)
+	case r.Stopped && r.Parked != "" && r.Status != cluster.Failed && r.Waits():
+		return cluster.CodeConflict.Errorf("%s is stopped at a savepoint with tuples in flight, "+
+			"which a drain would process: activate it first", spec.Name)
 	case r.Stopped && r.Parked != "" && r.Status != cluster.Failed:
 		return cluster.CodeConflict.Errorf("%s is stopped at a savepoint with tuples in flight, which a drain would process: upgrade it, or activate it first", spec.Name)
 	case r.Spec.Strategy != spec.Strategy:
 		return cluster.CodeConflict.Errorf("%s with strategy %s, and the program has strategy %s: it cannot go on from that log", statusSince(r), r.Spec.Strategy, spec.Strategy)
-	case !fits && written.Format > max(1, newest(spec).Format):
-		return cluster.CodeConflict.Errorf("%s with a log of format %d, and the program, or the command that submits it, is of an earlier release of Askback: use a later one", statusSince(r), written.Format)
 	case !fits && len(r.Parallel) > 0 && !maps.Equal(spec.Parallelism(r.Parallel), spec.Parallelism(nil)):
-		return cluster.CodeConflict.Errorf("%s, and its numbers of tasks were changed to %v: build the program with this release of Askback and submit it with this release, "+
-			"or give it these numbers", statusSince(r), r.Parallel)
+		return cluster.CodeConflict.Errorf("%s, and its numbers of tasks were changed to %v: "+
+			"give the program these numbers", statusSince(r), r.Parallel)
 	case !fits:
 		return cluster.CodeConflict.Errorf("%s with plan %x, and the program's is %x: operators, streams and numbers of tasks must be the same to go on from its log; "+
 			"kill it, or submit the program under another name", statusSince(r), written.Plan, spec.Plan)
@@ -121,7 +123,8 @@ func (t *topology) resumable(q *cluster.SubmitRequest) error {
 
 // mustDrain reports whether a topology is drained before it goes on with the program of a request.
 func (t *topology) mustDrain(q *cluster.SubmitRequest) bool {
-	return !q.NoDrain && t.record.Status != cluster.Failed && !clean(t.record) && drains(&t.record.Spec)
+	r := t.record
+	return !q.NoDrain && r.Status != cluster.Failed && !r.Waits() && !clean(r) && drains(&r.Spec)
 }
 
 // freeing names what a user can do whose submission has the name of a topology.
@@ -137,6 +140,9 @@ func freeing(r *cluster.Record) string {
 
 // statusSince describes a topology's status, such as "wordcount has been running since 2026-11-21T07:00:00Z".
 func statusSince(r *cluster.Record) string {
+	if r.Waits() {
+		return r.Spec.Name + " is waiting for a rebuilt program"
+	}
 	doing := map[cluster.Status]string{
 		cluster.Active: "has been running", cluster.Inactive: "has been inactive", cluster.Killing: "has been ending",
 		cluster.Completed: "has been complete", cluster.Failed: "has failed, and is kept",

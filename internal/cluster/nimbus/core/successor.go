@@ -59,10 +59,6 @@ func (c *Core) placeSuccessor(now time.Time, t *topology) ([]cluster.Placement, 
 func (c *Core) trySuccessor(now time.Time, t *topology, freeSlots bool) (all []cluster.Placement, lack string) {
 	r := t.record
 	s := c.schedulerState(nil)
-	for i := range s.Supervisors {
-		h := &s.Supervisors[i]
-		h.Gone = h.Gone || c.hosts[h.Name].outdated()
-	}
 	// Other topologies only keep what they have: those that wait are not to get the slots that this one shares.
 	for _, other := range c.inOrder() {
 		other.reserve(&s, other != t || freeSlots)

@@ -26,13 +26,12 @@ func busy(r *cluster.Record) error {
 }
 
 // immobile returns why the tasks of a topology cannot export their state, with what would make them able; "" if they can.
-func (c *Core) immobile(t *topology) (why, remedy string) {
-	switch r, unparkable := t.record, c.unparkable(t); {
+func (t *topology) immobile() (why, remedy string) {
+	switch r, unparkable := t.record, t.unparkable(); {
+	case r.Waits():
+		return "is waiting", r.WaitReason()
 	case r.Status == cluster.Failed && unparkable != "":
 		return "has failed, and cannot be drained (" + unparkable + ")", "remove the cause and activate it, or upgrade it to a program with the same steps and numbers of tasks first"
-	case r.Spec.Savepoint == 0:
-		return "runs a program of an earlier release of Askback, which cannot export its state",
-			"build that program with this release, with the same steps and numbers of tasks, and upgrade to it first"
 	case !drains(&r.Spec):
 		return "runs with strategy " + r.Spec.Strategy + ", under which not every task keeps its state", "submit it anew with strategy backtrack"
 	case r.Drain != nil && (unparkable != "" || !t.troubled()):
@@ -48,10 +47,8 @@ func idle(r *cluster.Record) error {
 		return cluster.CodeConflict.Errorf("%s: it cannot go on", statusSince(r))
 	case r.Handover != nil && r.Handover.Step != cluster.Resuming && !r.Handover.Is(cluster.ForPoint):
 		return busy(r)
-	case onProbation(r):
+	case onProbation(r) && !r.Waits():
 		return cluster.CodeConflict.Errorf("%s has not begun from its savepoint: remove the cause and activate it, or kill it and submit again", r.Spec.Name)
-	case r.Rescale != nil:
-		return cluster.CodeUnavailable.Errorf("%s comes to a standstill for other numbers of tasks: try again in a moment", r.Spec.Name)
 	}
 	return nil
 }
@@ -62,14 +59,11 @@ func (c *Core) exportable(t *topology) error {
 	if err := idle(r); err != nil {
 		return err
 	}
-	if why, remedy := c.immobile(t); why != "" {
+	if why, remedy := t.immobile(); why != "" {
 		return cluster.CodeConflict.Errorf("%s %s: %s", r.Spec.Name, why, remedy)
 	}
 	if t.unplaced() > 0 && r.Shortage != "" {
 		return cluster.CodeConflict.Errorf("the state of %s cannot move before all of its tasks run: %s", r.Spec.Name, r.Shortage)
-	}
-	if why := c.outdatedHost(t); why != "" {
-		return cluster.CodeConflict.Errorf("%s", why)
 	}
 	return nil
 }
@@ -98,7 +92,9 @@ func (c *Core) Savepoint(now time.Time, q *cluster.SavepointRequest) (*Write, *c
 		return nil, nil, err
 	}
 	w := c.begin(now, t, &cluster.Handover{Kind: cluster.ForSavepoint, Nonce: q.Nonce, Stop: q.Stop, Detail: shorten(q.Dest)}, "")
-	awaitFile(w.Record, q)
+	if q.Every > 0 {
+		w.Record.Backup.Every = q.Every
+	}
 	return w, w.Record, nil
 }
 
@@ -112,11 +108,15 @@ func (c *Core) Rollback(now time.Time, q *cluster.RollbackRequest) (*Write, *clu
 	if handed(t.record, q.Nonce) {
 		return nil, t.record, nil
 	}
-	if err := idle(t.record); err != nil {
+	if err := cmp.Or(checkNotWaiting(t.record), idle(t.record)); err != nil {
 		return nil, nil, err
 	}
 	if p == nil {
 		return nil, nil, cluster.CodeConflict.Errorf("%s has no earlier program: it was not upgraded, or was rolled back already; name a program with \"askback upgrade\"", q.Name)
+	}
+	if why := cluster.Mismatch("the earlier program of "+q.Name, p.Spec.Runtime, "the cluster"); why != "" {
+		return nil, nil, cluster.CodeConflict.Errorf("%s: rebuild it with the cluster's release of Askback, "+
+			"and give it to \"askback upgrade\"", why)
 	}
 	if c.revoked(p.Artefact) {
 		return nil, nil, cluster.CodeConflict.Errorf("the user who signed the earlier program of %s is revoked: "+
@@ -168,7 +168,7 @@ func previous(r *cluster.Record) *cluster.Previous {
 // through a store for that; else the program goes on from the log.
 func (c *Core) changeable(t *topology, q *cluster.SubmitRequest) (moves bool, err error) {
 	r := t.record
-	if err := idle(r); err != nil {
+	if err := cmp.Or(c.checkStopped(t), idle(r)); err != nil {
 		return false, err
 	}
 	if q.Choices.Restore {
@@ -177,61 +177,43 @@ func (c *Core) changeable(t *topology, q *cluster.SubmitRequest) (moves bool, er
 	if !q.Upgrade {
 		return false, t.resumable(q)
 	}
-	why, remedy := c.immobile(t)
+	why, remedy := t.immobile()
 	saves := why == ""
 	if saves {
-		why, remedy = unfit(&q.Spec, versionWith(r.Status == cluster.Failed || r.Parked != "" || r.Drain != nil))
+		why, remedy = unfit(&q.Spec)
 	}
-	written, fits := versionFor(r, &q.Spec)
+	_, fits := versionFor(r, &q.Spec)
 	otherPlan := !fits || r.Spec.Strategy != q.Spec.Strategy
 	start := lifecycle.Decide(
 		lifecycle.Stored{Log: true, Saved: saves},
 		lifecycle.Wanted{OtherPlan: otherPlan, Edits: !q.Choices.IsZero(), Moves: true, Imports: why == ""},
 	)
-	switch outdated := c.outdatedHost(t); {
+	switch {
 	case start.From == lifecycle.FromSavepoint:
 		return true, c.exportable(t)
-	case !fits && written.Format > max(1, newest(&q.Spec).Format):
-		return false, t.resumable(q) // it names the formats
 	case start.Why == lifecycle.Changed:
 		return false, cluster.CodeConflict.Errorf("%s %s, so its plan cannot change: %s", r.Spec.Name, why, remedy)
 	case start.Why == lifecycle.Edited:
 		return false, cluster.CodeConflict.Errorf("%s %s, so no state can be dropped or renamed, and no output written again: %s", r.Spec.Name, why, remedy)
-	case outdated != "":
-		return false, cluster.CodeConflict.Errorf("%s", outdated)
 	}
 	return false, t.resumable(q)
 }
 
-// unfit returns why a program cannot begin from a savepoint of a version, as immobile does.
-func unfit(s *cluster.Spec, version int) (why, remedy string) {
-	switch {
-	case s.Savepoint < version:
-		return "is to get a program of an earlier release of Askback, which cannot import its state", "build the program with this release"
-	case !drains(s):
-		return "is to get a program with strategy " + s.Strategy + ", under which not every task keeps its state", "give it strategy backtrack"
+// unfit returns why a program cannot begin from a savepoint, as immobile does.
+func unfit(s *cluster.Spec) (why, remedy string) {
+	if drains(s) {
+		return "", ""
 	}
-	return "", ""
-}
-
-// versionWith returns the version of a savepoint with tuples in flight, or without.
-func versionWith(flights bool) int {
-	if flights {
-		return cluster.FlightVersion
-	}
-	return 1
+	why = "is to get a program with strategy " + s.Strategy + ", under which not every task keeps its state"
+	return why, "give it strategy backtrack"
 }
 
 // checkState returns an error if a submission cannot take the state that it is to go on with.
-func (c *Core) checkState(q *cluster.SubmitRequest) error {
+func checkState(q *cluster.SubmitRequest) error {
 	if err := q.Spec.Changes.Err(); err != nil {
 		return cluster.CodeConflict.Errorf("%v", err)
 	}
-	flights := q.From != nil && len(q.From.Flights) > 0
-	if why := c.hostWithoutParking(); why != "" && flights {
-		return cluster.CodeConflict.Errorf("the savepoint holds tuples in flight, and %s: its workers go on meanwhile", why)
-	}
-	if why, remedy := unfit(&q.Spec, versionWith(flights)); why != "" && q.From != nil {
+	if why, remedy := unfit(&q.Spec); why != "" && q.From != nil {
 		return cluster.CodeConflict.Errorf("%s %s: %s", q.Spec.Name, why, remedy)
 	}
 	return nil
@@ -248,7 +230,7 @@ func (c *Core) changeProgram(now time.Time, t *topology, q *cluster.SubmitReques
 	if h.Is(cluster.ForRollback) {
 		p.Kept = t.record.Previous.Kept
 	}
-	if *p, err = c.inherit(now, t.record, *p, h.Is(cluster.ForRollback)); err != nil {
+	if *p, err = c.inherit(t.record, *p, h.Is(cluster.ForRollback)); err != nil {
 		return nil, err
 	}
 	if p.Spec.Changes = nil; h != nil {
@@ -281,49 +263,6 @@ func startFrom(r *cluster.Record, q *cluster.SubmitRequest) {
 	}
 }
 
-// checkRescaleSteps is CheckRescale for a program that takes part in handovers. Its numbers are the record's next Rescaled.
-func (c *Core) checkRescaleSteps(now time.Time, t *topology, q *cluster.RebalanceRequest) (slot cluster.WorkerSlot, steps map[string]int, r *cluster.Record, err error) {
-	r, steps = t.record, map[string]int{}
-	maps.Copy(steps, r.Rescaled)
-	maps.Copy(steps, q.Parallel)
-	switch h := r.Handover; {
-	case handed(r, q.Nonce), q.Nonce == "" && h != nil && h.Kind == cluster.ForRescale && maps.Equal(h.Next.Rescaled, steps):
-		return slot, nil, r, nil
-	case q.Workers != 0:
-		err = cluster.CodeBadRequest.Errorf("--workers and --parallel: ask for one after the other")
-	case q.Nonce != "" && !msgid.ValidName(q.Nonce):
-		err = cluster.CodeBadRequest.Errorf("%v", cluster.CheckName("nonce", q.Nonce, msgid.MaxName))
-	default:
-		err = c.exportable(t)
-	}
-	if err == nil && (len(r.Placement) == 0 || !c.ready(now)) {
-		err = cluster.CodeUnavailable.Errorf("the tasks of %s are yet to begin: try again in a moment", q.Name)
-	}
-	if err != nil {
-		return slot, nil, nil, err
-	}
-	return r.WorkerSlot(&r.Placement[0]), steps, nil, nil
-}
-
-// rescaleSteps is StartRescale for the same.
-func (c *Core) rescaleSteps(now time.Time, t *topology, q *cluster.RebalanceRequest, steps map[string]int, spec *cluster.Spec) (*Write, *cluster.Record, error) {
-	r := t.record
-	if err := spec.Changes.Err(); err != nil {
-		return nil, nil, cluster.CodeConflict.Errorf("%v", err)
-	}
-	if spec.Name != r.Spec.Name {
-		return nil, nil, cluster.CodeConflict.Errorf("a worker of %s describes topology %s", q.Name, spec.Name)
-	}
-	if spec.Plan == r.Plan() {
-		return nil, r, nil
-	}
-	n := &cluster.Successor{Deploy: r.Deploy(), Parallel: r.Parallel, Rescaled: steps}
-	n.Spec = *spec
-	n.Spec.Changes, n.Spec.Points = nil, r.Spec.Points
-	w := c.begin(now, t, &cluster.Handover{Kind: cluster.ForRescale, Nonce: q.Nonce, Next: n}, "")
-	return w, w.Record, nil
-}
-
 // Exporters returns the workers that together know the steps of a topology.
 func (c *Core) Exporters(name string) (all []cluster.WorkerSlot, err error) {
 	t, err := c.find(name)
@@ -331,7 +270,7 @@ func (c *Core) Exporters(name string) (all []cluster.WorkerSlot, err error) {
 		return nil, err
 	}
 	r := t.record
-	switch why, remedy := c.immobile(t); {
+	switch why, remedy := t.immobile(); {
 	case r.Status == cluster.Completed:
 		return nil, cluster.CodeConflict.Errorf("%s: it has no state any more", statusSince(r))
 	case why != "":

@@ -42,7 +42,7 @@ func (c *Core) List(now time.Time) *cluster.ListReply {
 }
 
 func (c *Core) summarise(now time.Time, t *topology) cluster.Summary {
-	r := t.record
+	r := t.record.Shown()
 	standbys, ready := c.countStandbys(t)
 	return cluster.Summary{
 		Name: r.Spec.Name, Instance: r.Instance, Status: r.Status, Reason: r.Reason, Submitted: r.Submitted,
@@ -166,9 +166,9 @@ func (c *Core) Describe(now time.Time, name string) (*cluster.Description, error
 	if err != nil {
 		return nil, err
 	}
-	d := &cluster.Description{Record: *t.record, Workers: []cluster.WorkerStatus{}, Problems: c.problems(now, t), Lost: t.lostTuples(), Log: t.log}
+	d := &cluster.Description{Record: *t.record.Shown(), Workers: []cluster.WorkerStatus{}, Problems: c.problems(now, t), Lost: t.lostTuples(), Log: t.log}
 	d.Record.Handovers = t.results(now)
-	d.Standbys, d.Keeps = c.describeStandbys(now, t), c.hostWithoutKept() == ""
+	d.Standbys = c.describeStandbys(now, t)
 	for p, w := range t.all {
 		d.Workers = append(d.Workers, cluster.WorkerStatus{
 			Slot: t.record.WorkerSlot(p), Tasks: p.Tasks, Standbys: p.Followed(), State: c.workerState(w), LastHeartbeat: w.lastHeartbeat, Heartbeat: w.heartbeat, Process: w.process,

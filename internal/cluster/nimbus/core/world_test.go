@@ -55,8 +55,6 @@ type world struct {
 	unsure    bool                                      // they report status.Task.Unsure then
 	rooted    bool                                      // all tasks have snapshots of their own
 	loading   bool                                      // no standby is ready
-	outdated  string                                    // a supervisor of an earlier release
-	forgetful string                                    // a supervisor of release 0.3, which keeps no secrets
 	keys      map[string][]string                       // by supervisor: the public keys of secrets that it can open
 	revoked   string                                    // the key of a user
 	report    func(*cluster.Record, *cluster.Heartbeat) // changes the heartbeats of an instance's workers
@@ -136,9 +134,8 @@ func (w *world) heartbeat(name string) {
 	if w.silent[name] {
 		return
 	}
-	b := &cluster.HostHeartbeat{Name: name, Runtime: cluster.Runtime, Started: w.hosts[name].Started, Handovers: name != w.outdated, Standbys: name != w.outdated, Parks: name != w.outdated}
-	b.Keeps = name != w.outdated && name != w.forgetful
-	b.Scrubs, b.SecretsKeys = name != w.outdated, w.keys[name]
+	b := &cluster.HostHeartbeat{Name: name, Runtime: cluster.Runtime, Started: w.hosts[name].Started}
+	b.SecretsKeys = w.keys[name]
 	for _, p := range w.process {
 		if p.Slot.Supervisor == name {
 			b.Workers = append(b.Workers, p)
@@ -168,7 +165,7 @@ func (w *world) heartbeat(name string) {
 				if d := r.Record.Drain; d != nil && w.stands[alias] != 0 {
 					t.Proven = d.Trial
 				}
-				if r.Record.Rescale != nil || r.Record.Drain != nil {
+				if r.Record.Drain != nil {
 					t.QuiescePositions, t.Unsure = w.stands[alias], w.unsure
 				}
 				b.Tasks = append(b.Tasks, t)
@@ -252,6 +249,8 @@ func (w *world) write(x *core.Write) {
 func spec(name string) cluster.Spec {
 	return cluster.Spec{
 		Name:      name,
+		Runtime:   cluster.Runtime,
+		Versions:  []cluster.Version{{Format: 9}},
 		Operators: []cluster.Operator{{Name: "lines", Spout: true, Parallel: 2}, {Name: "count", Parallel: 2, Log: true}},
 		Edges:     []cluster.Edge{{From: "lines", To: "count", Grouping: "group by", Targets: 2}},
 	}

@@ -69,7 +69,7 @@ func newSite(t *testing.T) *site {
 
 func submission(name, nonce string) *cluster.SubmitRequest {
 	return &cluster.SubmitRequest{
-		Spec:  cluster.Spec{Name: name, Operators: []cluster.Operator{{Name: "lines", Spout: true, Parallel: 1}}},
+		Spec:  cluster.Spec{Name: name, Runtime: cluster.Runtime, Operators: []cluster.Operator{{Name: "lines", Spout: true, Parallel: 1}}},
 		Nonce: nonce, Workers: 1, Artefact: cluster.Artefact{SHA256: strings.Repeat("ab", 32), Size: 1},
 	}
 }

@@ -22,7 +22,7 @@ func (l *Loop) commit(ctx context.Context, verb string, w *core.Write, r *cluste
 		l.Decide(ctx)
 	}
 	if now := l.Record(r.Spec.Name); now != nil && now.Instance == r.Instance {
-		return now, nil
+		return now.Shown(), nil
 	}
 	return r, nil
 }
@@ -55,9 +55,11 @@ func (l *Loop) Rebalance(ctx context.Context, q *cluster.RebalanceRequest) (*clu
 	return l.commit(ctx, cluster.VerbRebalance, w, r, err)
 }
 
-// StartRescale has a topology come to a standstill, to become an instance with that Spec.
-func (l *Loop) StartRescale(ctx context.Context, q *cluster.RebalanceRequest, as cluster.Instance, spec *cluster.Spec) (*cluster.Record, error) {
-	w, r, err := l.Core.StartRescale(l.cfg.Now(), q, as, spec)
+// StartRescale begins the handover of a topology to an instance with that Spec.
+func (l *Loop) StartRescale(
+	ctx context.Context, q *cluster.RebalanceRequest, spec *cluster.Spec,
+) (*cluster.Record, error) {
+	w, r, err := l.Core.StartRescale(l.cfg.Now(), q, spec)
 	return l.commit(ctx, cluster.VerbRebalance, begunBy(ctx, w), r, err)
 }
 

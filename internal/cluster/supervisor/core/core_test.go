@@ -12,9 +12,12 @@ import (
 	"github.com/askback/askback/msgid"
 )
 
+// present is a program of this runtime.
+var present = cluster.Spec{Runtime: cluster.Runtime}
+
 func TestWants(t *testing.T) {
 	tasks := []msgid.Alias{{Operator: "a"}}
-	r := &cluster.Record{Instance: "words-aaaaaaaa", Status: cluster.Active, Placement: []cluster.Placement{
+	r := &cluster.Record{Instance: "words-aaaaaaaa", Status: cluster.Active, Spec: present, Placement: []cluster.Placement{
 		{Supervisor: "me", Slot: 0, Tasks: tasks}, {Supervisor: "you", Slot: 0, Tasks: tasks}, {Supervisor: "me", Slot: 3, Tasks: tasks},
 		{Supervisor: "me", Slot: -1, Tasks: tasks},
 	}}
@@ -40,6 +43,11 @@ func TestWants(t *testing.T) {
 	}
 	if got := slots(&cluster.Change{Name: "words"}); got != nil {
 		t.Errorf("a removed record wants %v", got)
+	}
+	old := *r
+	old.Status, old.Spec.Runtime = cluster.Active, ""
+	if got := slots(&cluster.Change{Record: &old}); got != nil {
+		t.Errorf("a program of another runtime wants %v", got)
 	}
 	r.Instance = "../x"
 	if got := slots(&cluster.Change{Record: r}); got != nil {
@@ -192,7 +200,7 @@ func TestNothingStartsBeforeAllIsKnown(t *testing.T) {
 	f := &fakeSlots{managed: []string{"b-aaaaaaaa", "c-aaaaaaaa"}} // adopted
 	r := NewReconciler("me", f)
 	change := func(name string, here bool, revision uint64) {
-		c := &cluster.Change{Name: name, Revision: revision, Record: &cluster.Record{Instance: cluster.Instance(name + "-aaaaaaaa"), Status: cluster.Active}}
+		c := &cluster.Change{Name: name, Revision: revision, Record: &cluster.Record{Instance: cluster.Instance(name + "-aaaaaaaa"), Status: cluster.Active, Spec: present}}
 		if here {
 			c.Record.Placement = []cluster.Placement{{Supervisor: "me", Tasks: []msgid.Alias{{Operator: "x"}}}}
 		}
@@ -217,9 +225,9 @@ func TestDesiredAgain(t *testing.T) {
 	f := &fakeSlots{}
 	r := NewReconciler("me", f)
 	r.CaughtUp()
-	record := &cluster.Record{Instance: "a-aaaaaaaa", Status: cluster.Active, Placement: []cluster.Placement{{Supervisor: "me", Tasks: []msgid.Alias{{Operator: "x"}}}}}
+	record := &cluster.Record{Instance: "a-aaaaaaaa", Status: cluster.Active, Spec: present, Placement: []cluster.Placement{{Supervisor: "me", Tasks: []msgid.Alias{{Operator: "x"}}}}}
 	r.Change(&cluster.Change{Name: "a", Revision: 1, Record: record})
-	r.Change(&cluster.Change{Name: "a", Revision: 2, Record: &cluster.Record{Instance: "a-aaaaaaaa", Status: cluster.Active}})
+	r.Change(&cluster.Change{Name: "a", Revision: 2, Record: &cluster.Record{Instance: "a-aaaaaaaa", Status: cluster.Active, Spec: present}})
 	r.Change(&cluster.Change{Name: "a", Revision: 3, Record: record})
 	f.managed = nil
 	r.Ended(cluster.WorkerSlot{Instance: "a-aaaaaaaa", Supervisor: "me"})
@@ -462,7 +470,7 @@ func TestChangeOfOneTopology(t *testing.T) {
 	r.CaughtUp()
 	f.managed = []string{"a-aaaaaaaa", "a-bbbbbbbb", "b-aaaaaaaa"} // of an earlier run, and its record has yet to come
 	record := func(name string, status cluster.Status) *cluster.Change {
-		return &cluster.Change{Name: name, Record: &cluster.Record{Instance: cluster.Instance(name + "-bbbbbbbb"), Status: status, Placement: []cluster.Placement{{Supervisor: "me"}}}}
+		return &cluster.Change{Name: name, Record: &cluster.Record{Instance: cluster.Instance(name + "-bbbbbbbb"), Status: status, Spec: present, Placement: []cluster.Placement{{Supervisor: "me"}}}}
 	}
 	r.Change(record("a", cluster.Active))
 	r.Change(record("c", cluster.Active))

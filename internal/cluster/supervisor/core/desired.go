@@ -16,7 +16,8 @@ type Desired struct {
 	Placement *cluster.Placement
 }
 
-// DesiredBy returns the slots that a change desires of a supervisor. A record that is gone, or done, asks for nothing.
+// DesiredBy returns the slots that a change desires of a supervisor. A record that is gone, done or of another runtime
+// asks for nothing.
 func DesiredBy(c *cluster.Change, supervisor string) map[cluster.WorkerSlot]*Desired {
 	wants := map[cluster.WorkerSlot]*Desired{}
 	for _, r := range instances(c.Record) {
@@ -32,7 +33,7 @@ func DesiredBy(c *cluster.Change, supervisor string) map[cluster.WorkerSlot]*Des
 
 // instances returns a record for each instance of a topology that has workers: two during a handover.
 func instances(r *cluster.Record) []*cluster.Record {
-	if r == nil || !r.Status.Running() {
+	if r == nil || !r.HasWorkers() {
 		return nil
 	}
 	if next := r.Successor(); next != nil && next.Check(r.Instance.Name()) == nil {

@@ -143,7 +143,7 @@ func (s *slotSite) perform(verb string, args []string) []string {
 		w.Record.Artefact.SHA256, w.Record.Args, w.Record.Status, w.Record.Epoch = given["program"], strings.Fields(given["args"]), cluster.Active, 3
 		w.Record.Level.Name = given["level"]
 		if has("quiesce") {
-			w.Record.Rescale = &cluster.Rescale{}
+			w.Record.Stopped = true
 		}
 		if has("moved") {
 			w.Placement.Lost = &cluster.Loss{Cause: "rebalanced", DetectedAt: s.now, LastSeen: s.now}
