@@ -38,7 +38,7 @@ func TestMain(m *testing.M) {
 }
 
 // builds are shared by all tests, which must not write to their directories.
-var builds = map[string]*build{"present": {}, release01: {}, release02: {}, release03: {}}
+var builds = map[string]*build{"present": {}, release01: {}, release02: {}, release03: {}, release04: {}}
 
 // A build is a directory of programs that lasts as long as this process.
 type build struct {
@@ -74,47 +74,21 @@ func buildPresent(t *testing.T) (bin string) {
 	})
 }
 
-// buildRelease returns the programs of a release; those of 0.1 include marks. Nothing here needs
-// them to be fast, or to have benchmarks and simulators, so only the nightly run pays for that.
+// buildRelease returns the programs of a release; those of 0.1 include marks. Only the nightly run has them.
 func buildRelease(t *testing.T, release string) (bin string) {
+	if !nightly.Long() {
+		t.Skip("only the nightly run builds old releases: set " + nightly.Variable)
+	}
 	needCommit(t, release)
 	return builds[release].get(t, func(bin string) {
 		tree, format := checkOut(t, release)
 		args := []string{formatTag(format)}
-		if !nightly.Long() {
-			removeTools(t, tree)
-			args = append(args, "-gcflags=./...=-l -dwarf=false") // not all: the libraries are in the cache
-		}
 		if release == release01 {
 			must.Do(t, os.CopyFS(filepath.Join(tree, "internal/compat/marks"), os.DirFS("marks")))
 			args = append(args, "./internal/compat/marks")
 		}
 		goBuild(t, tree, bin, append(args, programs...)...)
 	})
-}
-
-// removeTools removes the commands bench and sim from the source of a release.
-func removeTools(t *testing.T, tree string) {
-	dir := filepath.Join(tree, "cmd/askback")
-	for _, pattern := range []string{"bench*.go", "sim*.go"} {
-		for _, path := range must.Get(filepath.Glob(filepath.Join(dir, pattern))) {
-			must.Do(t, os.Remove(path))
-		}
-	}
-	// Up to 0.2, one line of main.go adds both commands. From 0.3 on, system_unix.go adds bench.
-	replaceIn(t, filepath.Join(dir, "main.go"), `simCommand.*(manualsCommand)|simCommand\(\),`, "$1")
-	unix := filepath.Join(dir, "system_unix.go")
-	if _, err := os.Stat(unix); err == nil {
-		replaceIn(t, unix, `bench\.Commands.*`, "nil")
-		replaceIn(t, unix, `".*/internal/(bench|cluster/daemon)"`, "")
-	}
-}
-
-// replaceIn replaces each match of a pattern in a file.
-func replaceIn(t *testing.T, path, pattern, replacement string) {
-	text := must.Get(os.ReadFile(path))
-	text = regexp.MustCompile(pattern).ReplaceAll(text, []byte(replacement))
-	must.Do(t, os.WriteFile(path, text, 0o644))
 }
 
 // buildCommit builds the programs of a commit as its users do. It returns their directory, and the

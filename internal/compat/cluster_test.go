@@ -15,6 +15,7 @@ import (
 	"github.com/askback/askback/internal/compat/scenario"
 	"github.com/askback/askback/internal/testkit/janitor"
 	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/nightly"
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
@@ -34,14 +35,15 @@ func TestResumeCluster(t *testing.T) {
 	suite.System(t)
 	t.Parallel()
 	bin := buildPresent(t)
-	eachCluster(t, func(t *testing.T, fixture []byte) { resumeCluster(t, bin, fixture) })
+	formats := nightly.Pick("format[18]", "format*")
+	eachCluster(t, formats, func(t *testing.T, fixture []byte) { resumeCluster(t, bin, fixture) })
 }
 
-func TestReplayCopy(t *testing.T) { eachCluster(t, replayCopy) }
+func TestReplayCopy(t *testing.T) { eachCluster(t, "format*", replayCopy) }
 
-// eachCluster runs a test with the cluster of each format.
-func eachCluster(t *testing.T, test func(*testing.T, []byte)) {
-	paths := must.Get(filepath.Glob("testdata/format*/" + clusterFixture + ".tar.gz"))
+// eachCluster runs a test with the cluster of each format whose directory matches a pattern.
+func eachCluster(t *testing.T, formats string, test func(*testing.T, []byte)) {
+	paths := must.Get(filepath.Glob(filepath.Join("testdata", formats, clusterFixture+".tar.gz")))
 	if len(paths) == 0 {
 		t.Fatal("testdata has no cluster")
 	}
@@ -50,12 +52,18 @@ func eachCluster(t *testing.T, test func(*testing.T, []byte)) {
 	}
 }
 
-// resumeCluster starts the processes of a fixture, and submits nothing: the topology must go on.
+// resumeCluster starts the processes of a fixture. Its topology waits until a rebuilt program resumes it.
 func resumeCluster(t *testing.T, bin string, fixture []byte) {
 	s := newSite(t)
 	s.store = fixtureStore
 	unpackTo(t, fixture, s.dir)
 	s.startOpen(bin)
+	s.checkWaits(bin, half)
+	if started := must.Get(filepath.Glob(s.path(half, "first-*"))); len(started) > 0 {
+		t.Fatalf("the stored program was started, and has written %q", started)
+	}
+	s.write("rebuilt", standIn+"# rebuilt\n", 0o755)
+	must.Do(t, s.resume(bin, "rebuilt", half, scenario.Size))
 	s.finish(bin, half, scenario.Size)
 	s.checkResumed(half, 10, scenario.Size*3/4)
 }

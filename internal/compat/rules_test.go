@@ -82,8 +82,8 @@ func (d desk) switches(before, after string) {
 	}
 }
 
-// Release 0.1 is killed while it reads files that this one reads otherwise. Its lines are repeated as it read them, it can
-// go on until the log is upgraded, and the rest is read by the new rules.
+// Release 0.1 is killed while it reads files that this one reads otherwise. Its lines are repeated as it read
+// them, and the rest is read by the new rules.
 func TestRulesChangeAtADrain(t *testing.T) {
 	suite.System(t)
 	t.Parallel()
@@ -91,7 +91,6 @@ func TestRulesChangeAtADrain(t *testing.T) {
 
 	d := newDesk(t)
 	d.crash(old, present)
-	d.run(old, "stored", -1)
 	d.run(present, "", 0)
 	d.switches(`"\ufeff%d"`, `"%d"`)
 	d.run(old, "", 1)

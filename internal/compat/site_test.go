@@ -133,19 +133,27 @@ func (s *site) startSupervisor(bin, name string) {
 	s.start(bin, "supervisor-"+name, args...)
 }
 
-// replace stops a daemon with SIGTERM, and starts that of another release with the same arguments.
-func (s *site) replace(bin, name string) {
+// stop ends a daemon with SIGTERM, and returns its arguments.
+func (s *site) stop(name string) (args []string) {
+	s.Helper()
 	d := s.daemons[name]
 	must.Do(s, d.process.Signal(syscall.SIGTERM))
+	if err := s.awaitEnd(name); err != nil {
+		s.Fatalf("%s has ended with %v", name, err)
+	}
+	return d.args
+}
+
+// awaitEnd waits until a daemon has ended, and returns how.
+func (s *site) awaitEnd(name string) (err error) {
+	s.Helper()
 	select {
-	case err := <-d.ended:
-		if err != nil {
-			s.Fatalf("%s has ended with %v", name, err)
-		}
+	case err = <-s.daemons[name].ended:
 	case <-time.After(patience):
 		s.Fatalf("%s does not end", name)
 	}
-	s.start(bin, name, d.args...)
+	delete(s.daemons, name)
+	return err
 }
 
 // await fails the test unless a condition comes to hold. Its error says what is missing.
@@ -170,8 +178,8 @@ func (s *site) await(condition func() error) {
 	}
 }
 
-// awaitUp waits until all daemons are ready, and "askback list" shows nothing amiss.
-func (s *site) awaitUp(bin string) {
+// awaitReady waits until all daemons are ready.
+func (s *site) awaitReady() {
 	s.Helper()
 	client := http.Client{Timeout: patience, Transport: &http.Transport{DisableKeepAlives: true}}
 	s.await(func() error {
@@ -184,6 +192,15 @@ func (s *site) awaitUp(bin string) {
 				return fmt.Errorf("%s is not ready: %s", name, r.Status)
 			}
 		}
+		return nil
+	})
+}
+
+// awaitUp is awaitReady, and then waits until "askback list" shows nothing amiss.
+func (s *site) awaitUp(bin string) {
+	s.Helper()
+	s.awaitReady()
+	s.await(func() error {
 		var l view.List
 		if err := s.try(bin, &l, "list"); err != nil {
 			return err
@@ -242,11 +259,25 @@ func (s *site) submit(bin, program, name string, size int64) {
 	must.Do(s, os.Remove(s.path("word")))
 }
 
-// resume has scenario.Cluster go on with the program of a release.
-func (s *site) resume(bin, release, name string, size int64) error {
-	s.write("word", scenario.Secret, 0o600)
-	return s.try(bin, nil, "submit", filepath.Join(release, "program"), "--name", name, "--resume",
-		"--secrets-key", "keys/secrets.pub", "--secret-file", "word=word", "--", name, fmt.Sprint(size))
+// resume submits a program with --resume. The job keeps its secret.
+func (s *site) resume(bin, program, name string, size int64) error {
+	return s.try(bin, nil, "submit", program, "--name", name, "--resume", "--", name, fmt.Sprint(size))
+}
+
+// checkWaits fails unless list and describe show that a topology waits, and the remedy.
+func (s *site) checkWaits(bin, name string) {
+	s.Helper()
+	d := s.shows(bin, name, "that it has no workers", func(d *view.Description) bool { return len(d.Workers) == 0 })
+	var l view.List
+	must.Do(s, s.try(bin, &l, "list"))
+	listed := l.Topologies[slices.IndexFunc(l.Topologies, func(t view.Summary) bool { return t.Name == name })]
+	remedy := "askback submit PROGRAM --name " + name + " --resume"
+	if d.Topology.Status != cluster.Waiting || !strings.Contains(d.Topology.Reason, remedy) {
+		s.Fatalf("%s is described as %s: %s", name, d.Topology.Status, d.Topology.Reason)
+	}
+	if listed.Status != cluster.Waiting || listed.Reason != d.Topology.Reason {
+		s.Fatalf("%s is listed as %s: %s", name, listed.Status, listed.Reason)
+	}
 }
 
 // shows waits for a description of a topology that meets a condition.

@@ -2,109 +2,151 @@ package compat
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 
+	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/view"
-	"github.com/askback/askback/internal/compat/scenario"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/natstest"
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
-const release01 = "1dc1913"
+// longSize is so large that a job takes four minutes, unless it hurries.
+const longSize = 60_000
 
-// TestUpgrade follows docs/compatibility.md: a cluster of release 0.1 with three servers, TLS and
-// credentials becomes one of this tree, process by process, while a program of 0.1 runs.
-func TestUpgrade(t *testing.T) {
-	suite.System(t)
-	t.Parallel()
-	old, present := buildRelease(t, release01), buildPresent(t)
-	s := newSite(t)
-	s.startSecured(old)
-
-	const size = 60_000 // four minutes, unless it hurries
-	s.submit(old, filepath.Join(old, "program"), "lasting", size)
-	before := s.reaches(old, "lasting", 1)
-
-	// goesOn waits for new lines, and for workers that are the same processes as before.
-	goesOn := func(after string) {
-		t.Helper()
-		for _, bin := range []string{old, present} {
-			s.awaitUp(bin)
-		}
-		lines := written(s.reaches(old, "lasting", written(before)))
-		now := s.reaches(present, "lasting", lines+1)
-		if !slices.Equal(pids(now), pids(before)) {
-			t.Fatalf("after %s the workers are %+v, and were %+v", after, now.Workers, before.Workers)
-		}
-		t.Logf("after %s: %d lines", after, written(now))
-		before = now
-	}
-	upgrade := func(names ...string) {
-		t.Helper()
-		for _, name := range names {
-			s.replace(present, name)
-			goesOn(name)
+// upgrade follows the steps of docs/compatibility.md, up to the resume of the jobs.
+func (s *site) upgrade(present string) {
+	names := slices.Sorted(maps.Keys(s.daemons)) // nimbuses, servers, supervisors
+	isServer := func(name string) bool { return strings.HasPrefix(name, "server") }
+	args := map[string][]string{}
+	for _, name := range names {
+		if !isServer(name) {
+			args[name] = s.stop(name)
 		}
 	}
-
-	upgrade("nimbus-1", "nimbus-2", "supervisor-a")
-
-	// Each release's command runs the other's program, on a supervisor of each release.
-	for name, of := range map[string]struct{ command, program string }{"new": {old, present}, "old": {present, old}} {
-		s.submit(of.command, filepath.Join(of.program, "program"), name, 100)
-		s.finish(of.command, name, 100)
-		s.ask(of.command, "explain", name)
-		s.ask(of.command, "kill", name, "--wait", "0s")
-	}
-
-	upgrade("supervisor-b", "server-1", "server-2", "server-3")
-
-	// The new supervisors start the old program, one worker after the other.
-	for i, w := range before.Workers {
-		if !w.Adopted {
-			t.Errorf("the worker of supervisor %s is not adopted", w.Supervisor)
+	for _, name := range names {
+		if isServer(name) {
+			s.start(present, name, s.stop(name)...)
+			s.awaitReady()
 		}
-		must.Do(t, syscall.Kill(w.PID, syscall.SIGKILL))
-		d := s.shows(present, "lasting", "another process", func(d *view.Description) bool {
-			return d.Workers[i].State == "running" && d.Workers[i].PID != w.PID
-		})
-		s.reaches(present, "lasting", max(written(d), written(before))+1)
 	}
-
-	// The program is built with this tree. Its log is drained under the old rules, and then the old one is refused.
-	must.Do(t, s.resume(present, present, "lasting", size))
-	s.reaches(present, "lasting", written(s.reaches(present, "lasting", 1))+1)
-	if err := s.resume(present, old, "lasting", size); err == nil || !strings.Contains(err.Error(), "earlier release") {
-		t.Errorf("the program of release 0.1 on an upgraded log: %v", err)
+	for _, name := range names {
+		if !isServer(name) {
+			s.start(present, name, args[name]...)
+		}
 	}
-	s.finish(old, "lasting", size)
-	s.checkResumed("lasting", 1, size)
+	s.awaitUp(present)
 }
 
-// A job that release 0.1 has begun is upgraded, and its joins then go to other numbers of tasks.
+// checkRefusal fails unless an error names both runtimes.
+func (s *site) checkRefusal(what string, err error) {
+	s.Helper()
+	for _, runtime := range []string{"1", cluster.Runtime} {
+		if err == nil || !strings.Contains(err.Error(), strconv.Quote(runtime)) {
+			s.Fatalf("%s: %v, want a refusal that names runtime %s", what, err, runtime)
+		}
+	}
+}
+
+// A cluster of the last release, with three servers, TLS and credentials, is upgraded while two jobs run. One has state
+// on disk and standbys, the other a program to roll back to.
+func TestUpgrade(t *testing.T) {
+	suite.System(t)
+	old, present := buildRelease(t, release04), buildPresent(t)
+	oldProgram, rebuilt := filepath.Join(old, "program"), filepath.Join(present, "program")
+	s := newSite(t)
+	s.startSecured(old)
+	s.submit(old, oldProgram, "lasting", longSize)
+	s.reaches(old, "lasting", 1)
+	s.ask(old, "upgrade", "lasting", oldProgram)
+	s.submit(old, oldProgram, "guarded", longSize)
+	jobs := []string{"lasting", "guarded"}
+	var workers []view.Worker
+	for _, name := range jobs {
+		workers = append(workers, s.reaches(old, name, 100).Workers...)
+	}
+
+	s.upgrade(present)
+	s.await(func() error {
+		if i := slices.IndexFunc(workers, lives); i >= 0 {
+			return fmt.Errorf("the old worker %+v still runs", workers[i])
+		}
+		return nil
+	})
+	s.checkRefusal("the old command", s.try(old, nil, "kill", "lasting"))
+	s.checkRefusal("the old program", s.resume(present, oldProgram, "lasting", longSize))
+	for _, name := range jobs {
+		s.checkWaits(present, name)
+		must.Do(t, s.resume(present, rebuilt, name, longSize))
+	}
+
+	s.reaches(present, "lasting", 1)
+	s.checkRefusal("the rollback", s.try(present, nil, "rollback", "lasting"))
+	s.finish(present, "lasting", longSize)
+	s.checkResumed("lasting", 1, longSize)
+	s.ask(present, "rebalance", "guarded", "--parallel", "totals=3")
+	s.finish(present, "guarded", longSize)
+}
+
+// Only nimbus is replaced at first. The old supervisors end, their workers delay the resume, and no old nimbus returns.
+func TestUpgradeInAnotherOrder(t *testing.T) {
+	suite.System(t)
+	old, present := buildRelease(t, release04), buildPresent(t)
+	rebuilt := filepath.Join(present, "program")
+	s := newSite(t)
+	s.makeSecretsKey(old)
+	s.startOpen(old)
+	const name = "lasting"
+	s.submit(old, filepath.Join(old, "program"), name, longSize)
+	s.reaches(old, name, 100)
+	s.checkRefusal("the new command", s.resume(present, rebuilt, name, longSize))
+
+	endsForFormat := func(daemon string) {
+		t.Helper()
+		err := s.awaitEnd(daemon)
+		log := must.Get(os.ReadFile(filepath.Join(s.logs, daemon)))
+		if err == nil || !strings.Contains(string(log), "newer format") {
+			t.Fatalf("%s has ended with %v", daemon, err)
+		}
+	}
+	s.start(present, "nimbus", s.stop("nimbus")...)
+	for _, supervisor := range supervisors {
+		endsForFormat("supervisor-" + supervisor)
+	}
+	s.startNimbus(old, "nimbus-2")
+	endsForFormat("nimbus-2")
+	s.checkWaits(present, name)
+	s.checkRefusal("while the old workers run", s.try(present, nil,
+		"submit", rebuilt, "--timeout", "5s", "--name", name, "--resume", "--", name, fmt.Sprint(longSize)))
+
+	for _, supervisor := range supervisors {
+		s.startSupervisor(present, supervisor)
+	}
+	s.awaitUp(present)
+	must.Do(t, s.resume(present, rebuilt, name, longSize))
+	s.finish(present, name, longSize)
+	s.checkResumed(name, 1, longSize)
+}
+
+// A job that release 0.1 has begun is resumed, and its joins then go to other numbers of tasks.
 func TestUpgradeAndRescale(t *testing.T) {
 	suite.System(t)
-	t.Parallel()
 	old, present := buildRelease(t, release01), buildPresent(t)
 	s := newSite(t)
 	s.makeSecretsKey(old)
 	s.startOpen(old)
 
-	const name, size = "joins-backtrack", 60_000 // four minutes, unless it hurries
-	s.submit(old, filepath.Join(old, "program"), name, size)
+	const name = "joins-backtrack"
+	s.submit(old, filepath.Join(old, "program"), name, longSize)
 	s.reaches(old, name, 100)
-	for _, daemon := range []string{"nimbus", "supervisor-a", "supervisor-b"} {
-		s.replace(present, daemon)
-		s.awaitUp(present)
-	}
-	s.write("word", scenario.Secret, 0o600)
-	s.ask(present, "upgrade", name, filepath.Join(present, "program"), "--secrets-key", "keys/secrets.pub", "--secret-file", "word=word")
+	s.upgrade(present)
+	s.ask(present, "upgrade", name, filepath.Join(present, "program"))
 	s.ask(present, "rebalance", name, "--parallel", "between=3", "--parallel", "enrich=2")
 	d := s.reaches(present, name, 1)
 	for _, task := range []string{"between.2", "enrich.1"} {
@@ -112,7 +154,7 @@ func TestUpgradeAndRescale(t *testing.T) {
 			t.Errorf("there is no task %s", task)
 		}
 	}
-	s.finish(present, name, size)
+	s.finish(present, name, longSize)
 	if first := must.Get(os.ReadFile(s.path(name, "first-left"))); string(first) == "0" {
 		t.Error("the source has begun anew")
 	}
@@ -139,9 +181,8 @@ func (s *site) startSecured(bin string) {
 	s.awaitUp(bin)
 }
 
-func pids(d *view.Description) (all []int) {
-	for _, w := range d.Workers {
-		all = append(all, w.PID)
-	}
-	return all
+// lives reports whether the process of a worker runs. One that has ended has no arguments, even before it is reaped.
+func lives(w view.Worker) bool {
+	args, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", w.PID))
+	return len(args) > 0
 }
