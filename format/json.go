@@ -152,7 +152,7 @@ func (f jsonOptions) newReader(t reflect.Type) (*jsonReader, error) {
 		lost:     reading.LossOf(t, "read from JSON", codec.UnreadInJSON(rows.Type, "")),
 	}
 	if !rows.Misreads(nil) { // else each record must be mended
-		root := plainRoot{shape: jsonReading.plain(rows.Type, nil)}
+		root := plainRoot{shape: jsonReading.plain(rows.Type)}
 		d.plain = plainReader{plainRoot: root, ofStruct: d.doubts.names != nil, strict: f.strict, maxDepth: f.maxDepth}
 		d.plain.strings.Blocks = true // a source only encodes its values
 	}
@@ -179,7 +179,7 @@ func newJSONWriter(t reflect.Type) (*jsonWriter, error) {
 	}
 	e.standard = json.NewEncoder(&e.out)
 	e.standard.SetEscapeHTML(false)
-	e.plain.shape = jsonWriting.plain(twin, nil)
+	e.plain.shape = jsonWriting.plain(twin)
 	return e, nil
 }
 

@@ -57,13 +57,20 @@ type plainSlice struct {
 	len, cap int
 }
 
-// plain returns the shape of a type; nil if it is not plain. Outer are the shapes around it.
-func (w jsonWay) plain(t reflect.Type, outer []*plainShape) *plainShape {
-	if i := slices.IndexFunc(outer, func(s *plainShape) bool { return s.typ == t }); i >= 0 {
-		return outer[i]
+// plain returns the shape of a type; nil if it is not plain.
+func (w jsonWay) plain(t reflect.Type) *plainShape {
+	return w.shape(t, map[reflect.Type]*plainShape{})
+}
+
+// shape is plain for a part of a type. Known has the shapes that are begun; if one is not plain, nor is the whole.
+func (w jsonWay) shape(t reflect.Type, known map[reflect.Type]*plainShape) *plainShape {
+	if s := known[t]; s != nil {
+		return s
 	}
 	s := &plainShape{kind: t.Kind(), typ: t, size: t.Size()}
-	outer = append(outer, s)
+	if t != reflect.TypeOf(time.Time{}) { // each field has its own last day
+		known[t] = s
+	}
 	method := w.method(t)
 	switch {
 	case t == reflect.TypeOf(time.Time{}):
@@ -77,7 +84,7 @@ func (w jsonWay) plain(t reflect.Type, outer []*plainShape) *plainShape {
 	case method != "":
 		s.kind = plainText
 	case s.kind == reflect.Pointer, s.kind == reflect.Slice, s.kind == reflect.Map:
-		s.elem = w.plain(t.Elem(), outer)
+		s.elem = w.shape(t.Elem(), known)
 		if s.elem == nil || !w.holdsPlainly(t) {
 			return nil
 		}
@@ -86,7 +93,7 @@ func (w jsonWay) plain(t reflect.Type, outer []*plainShape) *plainShape {
 			return nil
 		}
 	case s.kind == reflect.Struct:
-		if !w.addFields(s, t, outer) || len(s.fields) > 64 {
+		if !w.addFields(s, t, known) || len(s.fields) > 64 {
 			return nil
 		}
 	case reflect.Int <= s.kind && s.kind <= reflect.Int64:
@@ -116,7 +123,7 @@ func (w jsonWay) holdsPlainly(t reflect.Type) bool {
 }
 
 // addFields adds those of a struct, and reports whether all are plain.
-func (w jsonWay) addFields(s *plainShape, t reflect.Type, outer []*plainShape) bool {
+func (w jsonWay) addFields(s *plainShape, t reflect.Type, known map[reflect.Type]*plainShape) bool {
 	names, usual := jsonNames(t, nil)
 	slices.Sort(names)
 	if !usual || len(slices.Compact(names)) != len(names) {
@@ -124,7 +131,7 @@ func (w jsonWay) addFields(s *plainShape, t reflect.Type, outer []*plainShape) b
 	}
 	for _, m := range row.JSONMembers(t) {
 		_, options, _ := strings.Cut(m.Tag.Get("json"), ",")
-		of := w.plain(m.Type, outer)
+		of := w.shape(m.Type, known)
 		if of == nil || m.Anonymous {
 			return false
 		}

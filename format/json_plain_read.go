@@ -1,6 +1,7 @@
 package format
 
 import (
+	"bytes"
 	"encoding"
 	"encoding/binary"
 	"encoding/json"
@@ -216,22 +217,24 @@ func (d *plainReader) array(i int, s *plainShape, to *plainSlice) int {
 	return i + 1
 }
 
-// byMethod gives the text of a value to its UnmarshalJSON.
+// byMethod gives the text of a value to its UnmarshalJSON. It gives a copy, since some such methods keep it.
 func (d *plainReader) byMethod(i int, s *plainShape, p unsafe.Pointer) int {
 	end := d.value(i, nil, nil)
-	if end == 0 || reflect.NewAt(s.typ, p).Interface().(json.Unmarshaler).UnmarshalJSON(d.text[i:end:end]) != nil {
+	to := reflect.NewAt(s.typ, p).Interface().(json.Unmarshaler)
+	if end == 0 || to.UnmarshalJSON(bytes.Clone(d.text[i:end])) != nil {
 		return 0
 	}
 	return end
 }
 
-// byTextMethod gives a string to the UnmarshalText of its value.
+// byTextMethod gives a copy of a string to the UnmarshalText of its value.
 func (d *plainReader) byTextMethod(i int, s *plainShape, p unsafe.Pointer) int {
 	text, end := d.unquote(i)
 	if s == nil || end == 0 {
 		return end
 	}
-	if s.kind != plainText || reflect.NewAt(s.typ, p).Interface().(encoding.TextUnmarshaler).UnmarshalText(text) != nil {
+	to, is := reflect.NewAt(s.typ, p).Interface().(encoding.TextUnmarshaler)
+	if !is || to.UnmarshalText(bytes.Clone(text)) != nil {
 		return 0
 	}
 	return end

@@ -24,7 +24,7 @@ func TestPlainRecordsNeedNoLibrary(t *testing.T) {
 		if !plain && !reflect.ValueOf(v).IsZero() {
 			t.Errorf("%s has left %+v", record, v)
 		}
-		if jsonWriting.plain(reflect.TypeOf(v), nil).write(nil, reflect.ValueOf(&v).UnsafePointer(), 0) == nil {
+		if jsonWriting.plain(reflect.TypeOf(v)).write(nil, reflect.ValueOf(&v).UnsafePointer(), 0) == nil {
 			t.Errorf("%+v is not written as plain", v)
 		}
 	}
@@ -98,12 +98,34 @@ func TestNestedRecordsArePlain(t *testing.T) {
 		!jsonDecoderOf[map[string]any](t).core.plain.read([]byte(record), reflect.ValueOf(&untyped)) {
 		t.Fatalf("it is not read as plain: %v, %v", typed, untyped)
 	}
-	shape := jsonWriting.plain(reflect.TypeOf(typed), nil)
+	shape := jsonWriting.plain(reflect.TypeOf(typed))
 	if shape.write(nil, reflect.ValueOf(&typed).UnsafePointer(), 0) == nil {
 		t.Errorf("%v is not written as plain", typed)
 	}
 	typed.B = &typed
 	if shape.write(nil, reflect.ValueOf(&typed).UnsafePointer(), 0) != nil {
 		t.Error("a cycle is written")
+	}
+}
+
+// A keeper breaks the rule that UnmarshalText must copy its text, and encoding/json lets it.
+type keeper []byte
+
+func (k *keeper) UnmarshalText(text []byte) error { *k = text; return nil }
+
+func TestMethodMayKeepItsText(t *testing.T) {
+	type record struct{ A, B, C keeper }
+	text, v := []byte(`{"A":"x\/1","B":"y\/2","C":"z"}`), record{}
+	err := jsonDecoderOf[record](t).Decode(t.Context(), text, &v)
+	if clear(text); err != nil || string(v.A) != "x/1" || string(v.B) != "y/2" || string(v.C) != "z" {
+		t.Errorf("got %q, %v", v, err)
+	}
+}
+
+// With a shape for each path, types that refer to each other would take factorial time and memory.
+func TestEachTypeHasOneShape(t *testing.T) {
+	s := jsonReading.plain(reflect.TypeFor[struct{ A, B jsonPlainPart }]())
+	if s.fields[0].plainShape != s.fields[1].plainShape {
+		t.Error("two fields of one type have a shape each")
 	}
 }

@@ -121,7 +121,7 @@ func (s *plainShape) bits(p unsafe.Pointer) uint64 {
 // empty reports whether omitempty leaves a value out.
 func (s *plainShape) empty(p unsafe.Pointer) bool {
 	switch s.typ.Kind() {
-	case reflect.Struct:
+	case reflect.Struct, reflect.Complex64, reflect.Complex128, reflect.Func, reflect.Chan:
 		return false
 	case reflect.Map, reflect.Array:
 		return reflect.NewAt(s.typ, p).Elem().Len() == 0

@@ -153,7 +153,7 @@ func TestJSONAgreesOnRandomTypes(t *testing.T) {
 		if err := standard.Encode(v.Interface()); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
-		if shape := jsonWriting.plain(typ, nil); shape != nil {
+		if shape := jsonWriting.plain(typ); shape != nil {
 			got := shape.write(nil, v.UnsafePointer(), 0)
 			if got != nil && string(got)+"\n" != want.String() {
 				t.Errorf("seed %d: %.500v is written\n  as %.500s\nwant %.500s", seed, typ.String(), got, &want)
@@ -162,7 +162,7 @@ func TestJSONAgreesOnRandomTypes(t *testing.T) {
 		}
 		a, b := reflect.New(typ), reflect.New(typ)
 		err := json.Unmarshal(want.Bytes(), a.Interface())
-		reader := plainReader{plainRoot: plainRoot{shape: jsonReading.plain(typ, nil)}, maxDepth: 100}
+		reader := plainReader{plainRoot: plainRoot{shape: jsonReading.plain(typ)}, maxDepth: 100}
 		if reader.read(want.Bytes(), b) {
 			read++
 			if err != nil || !reflect.DeepEqual(a.Interface(), b.Interface()) {
