@@ -145,6 +145,7 @@ func (t *typedReader[T]) Next(ctx context.Context, out func(T)) error {
 	}
 	if r.verdicts != nil {
 		r.verdicts.passTo(r.place())
+		r.verdicts.record()
 	}
 	return r.why
 }

@@ -27,6 +27,8 @@ type verdictLog struct {
 	pending  bool
 	at       place
 	verdicts []byte
+
+	unrecorded []string // new reads that wait for the end of a trial, in which nothing can be recorded
 }
 
 // openVerdicts returns the log of a task; nil if no policy applies to its records.
@@ -73,9 +75,21 @@ func (l *verdictLog) end(at place) {
 		l.passTo(place{at.seq, at.offset + 1})
 		return
 	}
-	if len(l.blame.Verdicts) > 0 && l.load() {
+	if len(l.blame.Verdicts) > 0 {
 		read := binary.AppendUvarint(nil, at.seq)
 		read = binary.AppendUvarint(read, uint64(at.offset))
-		l.task.Record(string(append(read, l.blame.Verdicts...)))
+		l.unrecorded = append(l.unrecorded, string(append(read, l.blame.Verdicts...)))
+		l.record()
 	}
+}
+
+// record passes the new reads to the task, if that takes any now.
+func (l *verdictLog) record() {
+	if len(l.unrecorded) == 0 || !l.load() {
+		return
+	}
+	for _, read := range l.unrecorded {
+		l.task.Record(read)
+	}
+	l.unrecorded = l.unrecorded[:0]
 }
