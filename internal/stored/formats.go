@@ -41,4 +41,5 @@ package stored
 // Formats 7 and 8 stamped directories, and a cluster's records and task logs, with 6. Only the record of a job that
 // kept or had changed secrets got the stamp 8. So the stamp 6 stands for format 6, 7 or 8.
 //
-// Format 9 adds the label of a log's rules, apart from the stamp, and records the reasons of a source's dead letters.
+// Format 9 adds the label of a log's rules, apart from the stamp, and names the rules in each snapshot. It records
+// the reasons of a source's dead letters.

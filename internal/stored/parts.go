@@ -9,9 +9,9 @@ const (
 	Record = 1
 	// Core is that of the task's own part of a snapshot. That part holds the position of a source or
 	// the state of a sink, whose reader cannot tell a newer version from the bytes of another
-	// operator. So raise Core with any of theirs. Version 7 adds the counts of marks, and
-	// version 8 the description of state.
-	Core = 8
+	// operator. So raise Core with any of theirs. Version 7 adds the counts of marks,
+	// version 8 the description of state, and version 9 the task's rules.
+	Core = 9
 	// CoreDelta stands in its place in an increment that has only the changes of that part.
 	CoreDelta = 0
 	// Packed stands in front of that part, or of the machine's, if it is compressed: blocks of S2 follow, each behind its length.

@@ -15,7 +15,7 @@ var formats = map[int]string{
 	6: "record 1, core 7, state 2, backtrack 2, ack 1, barrier 1, determinants 2, frame 1, plan 2, files 2, jetstream 2, through 1, jetstream sink 1, partitions 1, transactions 1, savepoint 1, lineage 1, manifest 3",
 	7: "record 1, core 8, state 2, backtrack 3, ack 1, barrier 1, determinants 2, frame 1, plan 2, files 2, jetstream 2, through 1, jetstream sink 1, partitions 1, transactions 1, savepoint 2, lineage 1, manifest 3, object sink 1, keyring 1, parquet rows 1",
 	8: "record 1, core 8, state 2, backtrack 3, ack 1, barrier 1, determinants 2, frame 1, plan 2, files 2, jetstream 2, through 1, jetstream sink 1, partitions 1, transactions 1, savepoint 2, lineage 1, manifest 3, object sink 1, keyring 1, parquet rows 1",
-	9: "record 1, core 8, state 2, backtrack 3, ack 1, barrier 1, determinants 2, frame 1, plan 2, files 2, jetstream 2, through 1, jetstream sink 1, partitions 1, transactions 1, savepoint 2, lineage 1, manifest 3, object sink 1, keyring 1, parquet rows 1",
+	9: "record 1, core 9, state 2, backtrack 3, ack 1, barrier 1, determinants 2, frame 1, plan 2, files 2, jetstream 2, through 1, jetstream sink 1, partitions 1, transactions 1, savepoint 2, lineage 1, manifest 3, object sink 1, keyring 1, parquet rows 1",
 }
 
 func TestPartsBelongToFormat(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/stored/rules"
 )
 
 // The stamp of a log refuses a newer format first. These checks are for a log that has lost its stamp.
@@ -29,6 +30,32 @@ func checkSnapshot(snapshot []byte) error {
 
 // coreUnreleased is a version of the core's part that neither format 0 nor format 1 has.
 const coreUnreleased = 2
+
+// coreWithRules is the first version of the core's part that names the task's rules, behind its description.
+const coreWithRules = 9
+
+// cutRules returns the format of the rules in the core's part of a snapshot, or 0, and what follows it.
+func cutRules(own []byte) (format int, rest []byte, err error) {
+	_, rest, err = cutDescription(own)
+	if err != nil || own[0] < coreWithRules || len(rest) == 0 {
+		return 0, rest, err
+	}
+	return int(rest[0]), rest[1:], nil
+}
+
+// checkRules rejects a snapshot that was taken under later rules than the task has. A power cut may keep the
+// entries of a log and lose the change of its label, and a replay under the earlier rules would emit other tuples.
+func checkRules(own []byte, has rules.Rules) error {
+	if versionAt(own, 0) < coreWithRules {
+		return nil
+	}
+	format, _, err := cutRules(own)
+	if err == nil && format > has.Format() {
+		return fmt.Errorf("%w: it has the rules of format %d, and the log's label has gone back to %d",
+			ErrSnapshot, format, has.Format())
+	}
+	return err
+}
 
 func checkDeterminants(record []byte) error {
 	if versionAt(record, 0) > stored.Determinants {

@@ -8,6 +8,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/memlog"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/msgid"
 )
@@ -50,5 +51,16 @@ func TestVersionsOfParts(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestEarlierRulesRejectALaterSnapshot(t *testing.T) {
+	own := []byte{stored.Core, 0, 0, 0, 0, stored.Format} // no marks, and no description
+	if err := checkRules(own, rules.Latest); err != nil {
+		t.Error(err)
+	}
+	err := assemble(Config{Rules: rules.Eighth}).snapshots.decode(own)
+	if !errors.Is(err, ErrSnapshot) || !strings.Contains(err.Error(), "label") {
+		t.Error(err)
 	}
 }

@@ -282,6 +282,7 @@ func (d *snapshots) encode() (b []byte, at int, err error) {
 	if b, err = d.appendDescription(d.appendMarks(append(d.last.buffer(), stored.Core))); err != nil {
 		return nil, 0, err
 	}
+	b = append(b, byte(d.cfg.Rules.Format()))
 	b = binary.AppendUvarint(b, d.lost.Dead)
 	b = binary.AppendUvarint(b, d.lost.Dropped)
 	b = d.clock.eventTime.append(b)
@@ -323,6 +324,9 @@ var ErrSnapshot = failure.New(failure.Damaged, "unreadable snapshot")
 
 // decode reads the result of encode.
 func (d *snapshots) decode(b []byte) error {
+	if err := checkRules(b, d.cfg.Rules); err != nil {
+		return err
+	}
 	b, err := d.lost.decode(upgrade.Core(b))
 	if err == nil {
 		b, err = d.clock.eventTime.decode(b)
@@ -350,7 +354,7 @@ func (l *Lost) decode(b []byte) (rest []byte, err error) {
 	if len(b) == 0 || b[0] < upgrade.FirstCore || b[0] > stored.Core {
 		return nil, fmt.Errorf("%w: unknown version", ErrSnapshot)
 	}
-	if _, b, err = cutDescription(b); err != nil {
+	if _, b, err = cutRules(b); err != nil {
 		return nil, err
 	}
 	for _, n := range []*uint64{&l.Dead, &l.Dropped} {

@@ -48,5 +48,13 @@ func OfFormat(format int) Rules {
 	return Latest
 }
 
+// Format returns the stored format whose rules these are.
+func (r Rules) Format() int {
+	if r == Latest {
+		return stored.Format
+	}
+	return int(r)
+}
+
 // Formats lists a stored format for each of the rules, the newest first.
 func Formats() []int { return []int{stored.Format, 8, 7, 6, 5, 4, 3, 2, 1} }
