@@ -282,7 +282,12 @@ func TestWatchBeforeReading(t *testing.T) {
 	}
 
 	source.Settle(0).set.Most = 3
-	if _, err := listNew(t, f, known); !bolt.IsOutage(err) || !strings.Contains(err.Error(), "slow.txt waits") {
+	if fresh := must.Get(listNew(t, f, known)); len(fresh) > 0 {
+		t.Errorf("at the limit %v are new", fresh)
+	}
+	source.set.Remove = true // such a task folds no files, and so cannot make room by itself
+	tidy := must.Get(source.set.NewInput(bolt.Task{})).(watch.TidiedFolder).Folder
+	if _, err := listNew(t, tidy, known); !bolt.IsOutage(err) || !strings.Contains(err.Error(), "slow.txt waits") {
 		t.Errorf("at the limit the error is %v", err)
 	}
 	must.Do(t, os.Rename(s.dir, s.dir+"-away"))

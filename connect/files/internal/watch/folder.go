@@ -132,13 +132,24 @@ func (f *Folder) List(ctx context.Context, known connect.Known[End]) (connect.Li
 	f.missing = missing
 	l.Partitions = f.fold(round, l.Partitions, finished)
 	makesRoom := unread > 0 && !f.lister.Tidy
-	more, err := f.admit(ctx, v, known, &l, f.Waiting-unread, makesRoom)
+	more, err := f.admit(ctx, v, known, &l, f.room(round, len(l.Partitions), unread), makesRoom)
 	f.defers = f.defers || !f.lister.Complete()
 	stepped := reading.TaskOf(ctx).Waker() == nil // as by streamtest, whose clock is not the machine's
 	if !more && err == nil && !stepped && !f.lister.RunsLow() {
 		f.RestTill = began.Add(time.Duration(len(f.Seen)) * restPerFile)
 	}
 	return l, fsys.Final(fsys.Outage(err))
+}
+
+// room returns how many files a task can take in that knows so many, of which some are unread. Once it folds, it
+// keeps a reserve: a file that turns up later, and is older, must be read before those that it knows can be folded.
+func (f *Folder) room(r listing.Round, knows, unread int) int {
+	room := f.Waiting - unread
+	free := f.Most - max(1, f.Most/100) - knows
+	if r.Notes.Own == "" || free <= 0 && unread == 0 {
+		return room
+	}
+	return min(room, free)
 }
 
 // isGone reports whether a delivery that has been missing since some time can be forgotten.
