@@ -204,7 +204,7 @@ func TestDev(t *testing.T) {
 		t.Error(err)
 	}
 	gone(t, &after)
-	goleak.VerifyNone(t, ignore)
+	goleak.VerifyNone(t, ignore, natstest.UploadLeak)
 }
 
 // A program that fails is repaired, and the topology goes on from its log at the tuple that failed, in the same slots.
@@ -269,7 +269,7 @@ func TestResume(t *testing.T) {
 	}
 	gone(t, &repaired)
 	gone(t, &again)
-	goleak.VerifyNone(t, ignore)
+	goleak.VerifyNone(t, ignore, natstest.UploadLeak)
 }
 
 // gone checks that the workers' processes are no more.
@@ -416,7 +416,7 @@ func TestSecured(t *testing.T) {
 		t.Error(err)
 	}
 	gone(t, &running)
-	goleak.VerifyNone(t, ignore)
+	goleak.VerifyNone(t, ignore, natstest.UploadLeak)
 	seeds(t, filepath.Join(dir, "nats.log"))
 }
 

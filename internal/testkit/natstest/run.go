@@ -8,9 +8,9 @@ import (
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
-// uploadLeak is a goroutine of the client library. It waits for ever if an upload to an object
+// UploadLeak is a goroutine of the client library. It waits for ever if an upload to an object
 // store ends before it was first scheduled, as happens on a busy machine.
-var uploadLeak = goleak.IgnoreAnyFunction("github.com/nats-io/nats.go/jetstream.(*jetStream).resetPendingAcksOnReconnect")
+var UploadLeak = goleak.IgnoreAnyFunction("github.com/nats-io/nats.go/jetstream.(*jetStream).resetPendingAcksOnReconnect")
 
 // Run is the end of a TestMain: it runs the tests, fails if goroutines are left, and exits. Tests
 // with servers mostly wait, so six run side by side whatever the number of processors, unless
@@ -20,6 +20,6 @@ func Run(m *testing.M) {
 	// A NATS server of a cluster now and then leaves one file store open at its Shutdown. A server
 	// that was not stopped shows by its other goroutines.
 	const server = "github.com/nats-io/nats-server/v2/server"
-	goleak.VerifyTestMain(m, uploadLeak, goleak.IgnoreTopFunction(server+".(*fileStore).flushStreamStateLoop"),
+	goleak.VerifyTestMain(m, UploadLeak, goleak.IgnoreTopFunction(server+".(*fileStore).flushStreamStateLoop"),
 		goleak.IgnoreTopFunction(server+"/ats.Register.func1"))
 }
