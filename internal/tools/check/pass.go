@@ -36,7 +36,7 @@ type pass struct {
 // A tally counts tests, and steps that have no tests of their own.
 type tally struct{ passed, failed int }
 
-// systemLanes is how many packages with system tests run side by side. With more, two cores starve the clusters.
+// systemLanes is how many packages with system tests begin side by side. With more, two cores starve the clusters.
 const systemLanes = 2
 
 func (p *pass) run(ctx context.Context) error {
@@ -50,7 +50,8 @@ func (p *pass) run(ctx context.Context) error {
 		lanes.Go(func() { p.drain(ctx, system, patient, unit) })
 	}
 	lanes.Go(func() { p.drain(ctx, patient) })
-	lanes.Go(func() { p.drain(ctx, unit) }) // it uses the time in which system tests wait
+	// This lane uses the time in which system tests wait. When it has run all unit tests, the clusters have ended too.
+	lanes.Go(func() { p.drain(ctx, unit, system) })
 	lanes.Wait()
 	p.drain(ctx, queue(queues.greedy))
 	if ctx.Err() != nil {

@@ -15,7 +15,10 @@ var sweeps = map[string][]string{
 }
 
 // sampled are the packages that run a sample of their seeds, and all of them only at night.
-var sampled = []string{"stream", "internal/tests/tables", "internal/tests/results", "internal/tests/jobs"}
+var sampled = []string{
+	"stream", "internal/tests/tables", "internal/tests/results", "internal/tests/jobs",
+	"connect/files/internal/filesink",
+}
 
 // atNight are the tests and subtests that only the nightly run pays for.
 var atNight = map[string][]string{
@@ -41,13 +44,14 @@ var greedy = map[string][]string{clusterTests: {"TestStandbys", "TestStarved"}}
 var longest = []string{
 	clusterTests, "internal/tests/jobs", "connect/postgres", "cmd/askback", "connect/kafka", "connect/files",
 	"internal/compat", "internal/tests/manual", "internal/tests/results", "internal/local", "connect/jetstream",
+	"format/avro", "internal/tests/sinktest", "connect/httpsink", "format/parquet",
 	"internal/sim", "internal/sim/clustersim", "internal/executor",
 }
 
 // patient are the packages whose system tests mostly wait.
 var patient = []string{
 	"internal/cluster/natscluster", "internal/cluster/nimbus", "internal/savepoint/natsstore",
-	"internal/savepoint/s3store", "internal/connector/bucket",
+	"internal/savepoint/s3store", "internal/connector/bucket", "connect/s3", "internal/tools/check",
 }
 
 // raced are the packages that start goroutines, and so run under the race detector.
@@ -63,9 +67,11 @@ var raced = []string{
 // racedAtNight are added at night. They start no goroutines of their own.
 var racedAtNight = []string{"./internal/cluster/...", "./examples/..."}
 
-// bulky are tests of size limits. The race detector makes each byte ten times as costly, and smaller tests start the
-// same goroutines, so it runs these only at night.
+// bulky are tests of size limits, and long tables of cases. The race detector makes each ten times as costly, and
+// smaller tests start the same goroutines, so it runs these only at night.
 var bulky = []string{
 	"TestDropCoversLargeRecords", "TestFollowLongCell", "TestLongRecords", "TestReadAllocatesNothingForARecord",
-	"TestPushOf22MB", "TestPack", "TestLargeRestore", "TestUnfinishedConnectionsMemory",
+	"TestPushOf22MB", "TestPack", "TestLargeRestore", "TestUnfinishedConnectionsMemory", "TestLongValues",
+	"TestArchivesAreResumed", "TestFollowReports", "TestNumberedFilesKeepTheOrder", "TestMirrorReconciles",
+	"TestKillsWithinACall", "TestOneDamagedReplica", "TestFilePowerCutAnywhere",
 }
