@@ -27,12 +27,12 @@ func Bubble(t *testing.T, test func(*testing.T)) {
 	defer dropTimers()
 	before := goleak.IgnoreCurrent()
 	defer func() {
-		// Package synctest panics if goroutines are left, also for uploadLeak.
+		// Package synctest panics if goroutines are left, also for UploadLeak.
 		if p := recover(); p != nil {
 			if !strings.Contains(fmt.Sprint(p), "main bubble goroutine has exited") {
 				panic(p)
 			}
-			goleak.VerifyNone(t, before, uploadLeak)
+			goleak.VerifyNone(t, before, UploadLeak)
 		}
 	}()
 	synctest.Test(t, func(t *testing.T) {
