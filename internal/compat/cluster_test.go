@@ -63,7 +63,7 @@ func resumeCluster(t *testing.T, bin string, fixture []byte) {
 		t.Fatalf("the stored program was started, and has written %q", started)
 	}
 	s.write("rebuilt", standIn+"# rebuilt\n", 0o755)
-	must.Do(t, s.resume(bin, "rebuilt", half, scenario.Size))
+	must.Do(t, s.resume(bin, "rebuilt", half))
 	s.finish(bin, half, scenario.Size)
 	s.checkResumed(half, 10, scenario.Size*3/4)
 }

@@ -259,9 +259,9 @@ func (s *site) submit(bin, program, name string, size int64) {
 	must.Do(s, os.Remove(s.path("word")))
 }
 
-// resume submits a program with --resume. The job keeps its secret.
-func (s *site) resume(bin, program, name string, size int64) error {
-	return s.try(bin, nil, "submit", program, "--name", name, "--resume", "--", name, fmt.Sprint(size))
+// resume submits a program with --resume. The job keeps its arguments and its secret.
+func (s *site) resume(bin, program, name string) error {
+	return s.try(bin, nil, "submit", program, "--name", name, "--resume")
 }
 
 // checkWaits fails unless list and describe show that a topology waits, and the remedy.

@@ -80,10 +80,10 @@ func TestUpgrade(t *testing.T) {
 		return nil
 	})
 	s.checkRefusal("the old command", s.try(old, nil, "kill", "lasting"))
-	s.checkRefusal("the old program", s.resume(present, oldProgram, "lasting", longSize))
+	s.checkRefusal("the old program", s.resume(present, oldProgram, "lasting"))
 	for _, name := range jobs {
 		s.checkWaits(present, name)
-		must.Do(t, s.resume(present, rebuilt, name, longSize))
+		must.Do(t, s.resume(present, rebuilt, name))
 	}
 
 	s.reaches(present, "lasting", 1)
@@ -105,7 +105,7 @@ func TestUpgradeInAnotherOrder(t *testing.T) {
 	const name = "lasting"
 	s.submit(old, filepath.Join(old, "program"), name, longSize)
 	s.reaches(old, name, 100)
-	s.checkRefusal("the new command", s.resume(present, rebuilt, name, longSize))
+	s.checkRefusal("the new command", s.resume(present, rebuilt, name))
 
 	endsForFormat := func(daemon string) {
 		t.Helper()
@@ -129,7 +129,7 @@ func TestUpgradeInAnotherOrder(t *testing.T) {
 		s.startSupervisor(present, supervisor)
 	}
 	s.awaitUp(present)
-	must.Do(t, s.resume(present, rebuilt, name, longSize))
+	must.Do(t, s.resume(present, rebuilt, name))
 	s.finish(present, name, longSize)
 	s.checkResumed(name, 1, longSize)
 }

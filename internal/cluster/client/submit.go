@@ -45,7 +45,8 @@ type Submission struct {
 	// Progress is called with the number of uploaded bytes of the program. It may be nil.
 	Progress func(done, all int64)
 
-	// Tell is called with what the user should know of the secrets that are not given again. It may be nil.
+	// Tell is called with what the user should know of the secrets and arguments that are not given again.
+	// It may be nil.
 	Tell func(string)
 
 	kept   []string              // the job's secrets that Secrets does not replace
@@ -95,6 +96,7 @@ func (c *Client) describeResumed(ctx context.Context, s *Submission) error {
 	}
 	if d, err := c.Describe(ctx, s.Name); err == nil {
 		s.keepSecrets(d)
+		s.keepArguments(d.Record)
 	} else if cluster.CodeOf(err) != cluster.CodeNotFound { // the submission words that refusal
 		return err
 	}
@@ -102,6 +104,19 @@ func (c *Client) describeResumed(ctx context.Context, s *Submission) error {
 		return nil
 	}
 	return s.describe(ctx, cluster.Launch{})
+}
+
+// keepArguments gives the rebuilt program of a waiting job the arguments that the job has, unless it is given others.
+// Without them its flags would have their defaults, and the output would change.
+func (s *Submission) keepArguments(r *cluster.Record) {
+	if r.Status != cluster.Waiting || len(s.Args) > 0 || len(r.Args) == 0 {
+		return
+	}
+	s.Args = r.Args
+	s.spec = nil // it was described without them
+	if s.Tell != nil {
+		s.Tell(fmt.Sprintf("it keeps its arguments: %q", s.Args))
+	}
 }
 
 // describe reads the secrets, once, and runs the program for its Spec, which gets the submission's name.
