@@ -73,15 +73,27 @@ func (l *line) ours(own *flag.FlagSet) *flag.FlagSet {
 	f.BoolVar(&l.json, "json", false, "end with one line of JSON; progress goes to standard error")
 	f.BoolVar(&l.plan, "plan", false, "print the plan, and do not run")
 	f.BoolVar(&l.dot, "dot", false, "print the plan as a Graphviz graph, for \"dot -Tsvg\", and do not run")
-	f.BoolVar(&l.version, "version", false, "print the version of Askback in this program and its format of stored data, and do not run")
-	f.BoolVar(&l.drain, "drain", false, "go on from the log only to drain it: afterwards any function of the program may change")
-	f.BoolVar(&l.park, "park", false, "like --drain, but save the tuples in flight instead of processing them: for a program that crashes or hangs")
-	f.DurationVar(&l.drainLimit, "drain-timeout", 20*time.Second, "how long a drain may take, after Ctrl-C or SIGTERM; 0: no limit, which is the default with --drain")
+	f.BoolVar(&l.version, "version", false,
+		"print the version of Askback in this program and its format of stored data, and do not run")
+	f.BoolVar(&l.drain, "drain", false,
+		"go on from the log only to drain it: afterwards any function of the program may change")
+	f.BoolVar(&l.park, "park", false,
+		"like --drain, but save the tuples in flight instead of processing them: for a program that crashes or "+
+			"hangs")
+	f.DurationVar(&l.drainLimit, "drain-timeout", 20*time.Second,
+		"how long a drain may take, after Ctrl-C or SIGTERM; 0: no limit, which is the default with --drain")
 	f.StringVar(&l.creds, "creds", "", "with --server, a `file` with a user's JWT and seed (.creds)")
-	f.StringVar(&l.ca, "ca", "", "with --server, a `file` with the certificate of the server's authority; TLS is required then (default: the system's authorities)")
-	f.StringVar(&l.domain, "domain", "", "with --server, the `name` of the JetStream domain that keeps the log, such as the hub's behind a leaf node (default: the server's own)")
-	f.StringVar(&l.stateDir, "state-dir", "", "`directory` for the local files of state on disk (default: in --dir, else a temporary one)")
-	f.Var(&l.maxRecord, "max-record", "the longest record that a source accepts, in `bytes` such as 512KiB, up to 64MiB; also in workers (default 32MiB, unless the program chooses another)")
+	f.StringVar(&l.ca, "ca", "",
+		"with --server, a `file` with the certificate of the server's authority; TLS is required then (default: the"+
+			" system's authorities)")
+	f.StringVar(&l.domain, "domain", "",
+		"with --server, the `name` of the JetStream domain that keeps the log, such as the hub's behind a leaf node"+
+			" (default: the server's own)")
+	f.StringVar(&l.stateDir, "state-dir", "",
+		"`directory` for the local files of state on disk (default: in --dir, else a temporary one)")
+	f.Var(&l.maxRecord, "max-record",
+		"the longest record that a source accepts, in `bytes` such as 512KiB, up to 64MiB; also in workers (default"+
+			" 32MiB, unless the program chooses another)")
 	f.BoolVar(&l.helpAll, helpAll, false, "print the help with all flags, and do not run")
 	if own.Lookup("parallel") == nil {
 		f.Func("parallel", "give a step another number of tasks, `STEP=N`, for as long as the flag is given; repeatable",

@@ -39,7 +39,8 @@ func (t *task) Enter(left [][]byte, _ bool) error {
 				return nil
 			}
 		case at.loose:
-			return bolt.Permanent(errors.New("its position has an earlier format: keep the number of its tasks until it has read a message"))
+			return bolt.Permanent(errors.New("its position has an earlier format: " +
+				"keep the number of its tasks until it has read a message"))
 		case i == 0 || at.next < from.next:
 			slowest, from = of, at
 		}

@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/askback/askback/internal/base/retry"
@@ -47,7 +46,8 @@ func Open(ctx context.Context, dir string) (job *Job, err error) {
 	} else if err != nil {
 		return nil, err
 	}
-	if stamp, _ := os.ReadFile(filepath.Join(dir, stored.Key)); stored.FormatOf(strings.TrimSpace(string(stamp))) < natslog.NotesStops {
+	stamp, _ := os.ReadFile(filepath.Join(dir, stored.Key))
+	if stored.FormatOf(string(stamp)) < natslog.NotesStops {
 		return nil, fmt.Errorf("%s has a format without savepoints: rebuild its program, and run that, "+
 			"with --drain if the job shall stay stopped", dir)
 	}

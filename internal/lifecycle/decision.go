@@ -53,6 +53,7 @@ const Unchecked = "this program emits what the log holds of the earlier one; if 
 
 // unsure is the reason of PutOff.
 func unsure(sink string) string {
-	return `the log has an earlier format and was not drained, and sink "` + sink + `" cannot tell how far it had written: ` +
+	return `the log has an earlier format and was not drained, and sink "` + sink +
+		`" cannot tell how far it had written: ` +
 		"the rules of that release, under which keys may lose their order, hold until the next drain; let the job pass the point at which it ended"
 }

@@ -49,7 +49,8 @@ type topology struct {
 }
 
 var topologies = newSet([]string{"topology"},
-	some("askback_topology_status", "1 for the present status: active, inactive, waiting, killing, completed or failed.", "status",
+	some("askback_topology_status",
+		"1 for the present status: active, inactive, waiting, killing, completed or failed.", "status",
 		func(t topology, emit emit) { emit(1, string(t.Status)) }),
 	gauge("askback_topology_workers", "Workers that its tasks and standbys are placed in.", func(t topology) int { return t.Workers }),
 	gauge("askback_topology_running_workers", "Workers whose process runs, on supervisors that send heartbeats.", func(t topology) int { return t.running }),

@@ -21,7 +21,8 @@ func (t *Table) undivided(now *Table, tasks int) (why, cure string) {
 		return "has entries that tuples of several keys share",
 			`or use "askback edit" on a savepoint to delete, or load with a "group", the entries that "askback state" marks so, `
 	case (t.Scope == OfTask || now.Scope == OfTask) && (u.Has(keyed.HasUnknown) || !u.Has(keyed.Tracked)):
-		return "has entries whose grouping key is unknown, since they have an earlier format or a call without a key has made them",
+		return "has entries whose grouping key is unknown, " +
+				"since they have an earlier format or a call without a key has made them",
 			"or " + load
 	case u.Has(keyed.Batched|keyed.Subkeys) && tasks > 1: // no task could tell a new key from one that has gone elsewhere
 		return "has entries under other keys than the grouping key, and ExecuteFrame does not tell which tuples use them", "or " + load

@@ -160,7 +160,10 @@ func labelOf(info *jetstream.StreamInfo) (label Label, wentBack bool) {
 		}
 		return n
 	}
-	label = Label{Format: rulesOf(m), Plan: number(planKey), Messages: number(messagesKey), Layout: number(layoutKey), Program: m[programKey]}
+	label = Label{
+		Format: rulesOf(m), Program: m[programKey],
+		Plan: number(planKey), Messages: number(messagesKey), Layout: number(layoutKey),
+	}
 	if before, from := beforeOf(m); info.State.LastSeq < from {
 		before.Messages = label.Messages
 		return before, true

@@ -199,7 +199,8 @@ var errAllTime = errors.New("its window of AllTime was emitted when its earlier 
 
 // Reject counts a value whose windows are all closed, and emits it as late. It returns no accumulator.
 func (f *Task) Reject(v operator.Ref) operator.Ref {
-	if f.Size == timeline.End && f.Now == timeline.End && !f.Host.Rules().AllTimeDropsLate() { // nobody has declared DropLate
+	// Nobody has declared DropLate for a window of AllTime.
+	if f.Size == timeline.End && f.Now == timeline.End && !f.Host.Rules().AllTimeDropsLate() {
 		f.Host.Fail(bolt.Permanent(f.Host.Named(errAllTime)))
 		return nil
 	}

@@ -10,7 +10,8 @@ import (
 
 // UploadLeak is a goroutine of the client library. It waits for ever if an upload to an object
 // store ends before it was first scheduled, as happens on a busy machine.
-var UploadLeak = goleak.IgnoreAnyFunction("github.com/nats-io/nats.go/jetstream.(*jetStream).resetPendingAcksOnReconnect")
+var UploadLeak = goleak.IgnoreAnyFunction(
+	"github.com/nats-io/nats.go/jetstream.(*jetStream).resetPendingAcksOnReconnect")
 
 // Run is the end of a TestMain: it runs the tests, fails if goroutines are left, and exits. Tests
 // with servers mostly wait, so six run side by side whatever the number of processors, unless
