@@ -96,7 +96,7 @@ func (c *Client) describeResumed(ctx context.Context, s *Submission) error {
 	}
 	if d, err := c.Describe(ctx, s.Name); err == nil {
 		s.keepSecrets(d)
-		s.keepArguments(d.Record)
+		s.keepArguments(&d.Record)
 	} else if cluster.CodeOf(err) != cluster.CodeNotFound { // the submission words that refusal
 		return err
 	}
