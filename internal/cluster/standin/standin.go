@@ -15,7 +15,6 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
-	"github.com/askback/askback/internal/testkit/natstest"
 	"github.com/askback/askback/internal/transport/natschan/embed"
 )
 
@@ -32,7 +31,7 @@ type Cluster struct {
 func Start(t testing.TB) *Cluster {
 	t.Helper()
 	ignore := goleak.IgnoreCurrent()
-	t.Cleanup(func() { goleak.VerifyNone(t, ignore, natstest.UploadLeak) })
+	t.Cleanup(func() { goleak.VerifyNone(t, ignore) })
 	return start(t, "127.0.0.1:0")
 }
 
