@@ -158,7 +158,7 @@ func changeState(h *checkpoint.History, change func(s *state.Store)) {
 }
 
 // changeCore changes the core's part of the snapshots: two counts of tuples given up, which stand
-// behind the version, the counts of marks and the description, and what follows them.
+// behind the version, the counts of marks, the description and the byte of the rules, and what follows them.
 func changeCore(h *checkpoint.History, change func(counts, more []byte) []byte) {
 	h.Chain = slices.Clone(h.Chain)
 	for i, snapshot := range h.Chain {
@@ -171,7 +171,7 @@ func changeCore(h *checkpoint.History, change func(counts, more []byte) []byte) 
 			return at
 		}
 		_, after := cut(own[behind(1, 3):])
-		counts := len(own) - len(after)
+		counts := len(own) - len(after) + 1
 		at := behind(counts, 2)
 		changed := slices.Concat(own[:counts], change(own[counts:at], own[at:]))
 		h.Chain[i] = append(appendPart(nil, changed), rest...)

@@ -10,6 +10,7 @@ const quickSuite = "go test -tags quick " +
 var sweeps = map[string][]string{
 	"internal/sim": {
 		"TestSweep", "TestOneCrash", "TestPartitions", "TestCoordinator", "TestHandovers", "TestTrouble",
+		"TestTimeBugs", "TestTypedBugs", // they are short, and depend on the encoding of a snapshot
 	},
 	"internal/sim/clustersim": {"TestSweep", "TestRestores", "TestTrouble"},
 }
