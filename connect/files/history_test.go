@@ -433,6 +433,7 @@ func TestKnownHistories(t *testing.T) {
 		586647019,  // log4j2's 0-1.log is first seen while there is no 0.log
 		2623934608, // only a banner was seen, its archive expires, and the live file has the same banner
 		700779241,  // likewise under copytruncate, where it has the same inode too
+		2026317548, // a file is rotated before its turn, and the next one has its banner and its inode
 	} {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()

@@ -124,6 +124,21 @@ func (g *generation) note(change func(*Evidence)) {
 	}
 }
 
+// noteGrowth renews the evidence of a generation whose original has grown while no reader had it open. It may have been
+// found with only a banner, which would not tell it from the log's next file. The caller holds mu.
+func (g *generation) noteGrowth(c *claim) {
+	if g.held || g.ended || g.file != c.file {
+		return
+	}
+	f := c.home
+	if c.fit != fitLonger || f.packed || !c.file.isIn(f) {
+		return
+	}
+	file := *g.file
+	file.Fingerprint, file.Most, file.Modified = f.Fingerprint, f.most, f.Modified
+	g.file = &file
+}
+
 func (g *generation) name() string {
 	if g.part == 0 {
 		return g.key

@@ -67,7 +67,8 @@ func (f *LogFile) open() (*os.File, error) { return f.openSame(false) }
 // name and the inode, so an archive must be unchanged. A plain file may grow, and growingText checks its text.
 func (f *LogFile) openToRead() (*os.File, error) { return f.openSame(f.packed) }
 
-// openSame opens the file if it has the inode that the survey saw, and if unchanged is set also its size and time.
+// openSame opens the file if it has the inode and the time of birth that the survey saw, and if unchanged is set also
+// its size and time of modification.
 func (f *LogFile) openSame(unchanged bool) (*os.File, error) {
 	file, err := fsys.Open(f.real)
 	if fsys.Absent(err) {
@@ -79,6 +80,9 @@ func (f *LogFile) openSame(unchanged bool) (*os.File, error) {
 	if err == nil && fsys.InodeOf(f.real, info) != f.Inode {
 		err = errMoved
 	}
+	if err == nil {
+		err = f.checkBirth()
+	}
 	if err == nil && unchanged && (info.Size() != f.Bytes || info.ModTime().UnixNano() != f.Modified) {
 		err = errMoved
 	}
@@ -87,6 +91,15 @@ func (f *LogFile) openSame(unchanged bool) (*os.File, error) {
 		return nil, err
 	}
 	return file, nil
+}
+
+// checkBirth returns errMoved if a later file has the path. The file system may have given it the same inode.
+func (f *LogFile) checkBirth() error {
+	now, err := fsys.StatFile(f.real)
+	if fsys.Absent(err) || err == nil && now.Born != f.Born {
+		return errMoved
+	}
+	return err
 }
 
 // probe reads both ends of a file, and the beginning of an archive's text.

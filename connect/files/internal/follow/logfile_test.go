@@ -30,3 +30,20 @@ func TestArchiveWithAReusedInode(t *testing.T) {
 		}
 	}
 }
+
+// A later plain file may get the name and the inode too. It may grow, so only its time of birth tells it apart.
+func TestPlainFileWithAReusedInode(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "a.log")
+	must.Do(t, os.WriteFile(path, []byte("banner\n"), 0o666))
+	f := &LogFile{Stat: must.Get(fsys.StatFile(path)), path: path, real: path}
+	must.Do(t, f.probe(t.Context(), func([]byte) (string, bool) { return "", false }))
+
+	must.Do(t, os.WriteFile(path, []byte("banner\n1\n"), 0o666))
+	must.Do(t, must.Get(f.openToRead()).Close())
+
+	f.Born-- // the survey saw an earlier file
+	if file, err := f.openToRead(); err != errMoved {
+		file.Close()
+		t.Errorf("a later file is opened in place of the first, with the error %v", err)
+	}
+}

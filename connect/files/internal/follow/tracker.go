@@ -171,6 +171,7 @@ func (t *tracker) settle(v verdict, survey uint64) {
 				if c.fit != fitExact {
 					h.text = f.Fingerprint
 				}
+				g.noteGrowth(c)
 				h.length, h.live, g.missing = h.text.Size, f.role == roleLive && !awaited[c.name], time.Time{}
 				if f.role == roleLive && yielding[c.name] {
 					h.live, h.yields = true, c.name
