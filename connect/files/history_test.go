@@ -434,6 +434,7 @@ func TestKnownHistories(t *testing.T) {
 		2623934608, // only a banner was seen, its archive expires, and the live file has the same banner
 		700779241,  // likewise under copytruncate, where it has the same inode too
 		2026317548, // a file is rotated before its turn, and the next one has its banner and its inode
+		2016819,    // a short file is taken for a log of its own, copied with its directory, and renumbered
 	} {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()

@@ -22,11 +22,12 @@ const (
 
 // An endedFile is the original of a generation that was read to its end.
 type endedFile struct {
+	of        *generation
 	file      *os.File
 	path, dir string
-	size      int64 // as it was seen last while it had a name
+	size      int64 // as it was seen last
 	until     time.Time
-	grown     bool // since it was deleted
+	grown     bool // it is deleted, and has grown since the look before
 }
 
 // linger hands the open file over to the tracker, at its end.
@@ -35,7 +36,7 @@ func (r *follower) linger() {
 	if r.file == nil || r.home.packed || now.live { // a live one only yields
 		return
 	}
-	e := &endedFile{file: r.file, path: r.Path, dir: filepath.Dir(r.home.real), size: r.evidence().Size}
+	e := &endedFile{of: r.g, file: r.file, path: r.Path, dir: filepath.Dir(r.home.real), size: r.evidence().Size}
 	e.until = time.Now().Add(lingerFor)
 	if !e.look() {
 		return
@@ -60,6 +61,7 @@ func (e *endedFile) look() bool {
 		return written
 	}
 	e.grown = info.Size() > e.size
+	e.size = max(e.size, info.Size())
 	return e.grown || written || !known && time.Now().Before(e.until)
 }
 
@@ -70,34 +72,42 @@ func (t *tracker) checkEnded() {
 	t.ended = nil
 	t.mu.Unlock()
 	all = slices.DeleteFunc(all, func(e *endedFile) bool {
-		done := !e.look() || e.grown
+		if !e.look() {
+			e.file.Close()
+			return true
+		}
 		if e.grown {
 			t.orphaned = append(t.orphaned, e)
 		}
-		if done {
-			e.file.Close()
-		}
-		return done
+		return e.grown
 	})
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.ended = append(t.ended, all...)
 }
 
-// reportOrphaned warns of the deleted files that have grown. The caller holds surveying.
+// reportOrphaned warns of the deleted files that have grown beyond their archives. One that grew before it was
+// compressed has lost nothing yet, so it lingers on. The caller holds surveying, and took a survey after checkEnded.
 func (t *tracker) reportOrphaned(ctx context.Context) {
-	t.checkEnded()
 	for _, e := range t.orphaned {
+		if _, h, _ := e.of.state(); h.LogFile != nil && h.text.Size >= e.size {
+			t.mu.Lock()
+			t.ended = append(t.ended, e)
+			t.mu.Unlock()
+			continue
+		}
 		t.report(ctx, fmt.Sprint(e.path, e.until), sayOrphaned, e.path)
+		e.file.Close()
 	}
 	t.orphaned = nil
 }
 
+// stopLingering closes all files that have ended. The caller holds surveying.
 func (t *tracker) stopLingering() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for _, e := range t.ended {
+	for _, e := range slices.Concat(t.ended, t.orphaned) {
 		e.file.Close()
 	}
-	t.ended = nil
+	t.ended, t.orphaned = nil, nil
 }

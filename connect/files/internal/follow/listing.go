@@ -195,10 +195,13 @@ func (in *Input) List(ctx context.Context, known connect.Known[End]) (l connect.
 		routine.Await(ctx, in.news)
 		t.surveying.Lock()
 	}
-	t.reportOrphaned(ctx)
-	if t.verdict == nil {
+	t.checkEnded()
+	if t.verdict == nil || len(t.orphaned) > 0 {
 		err = t.survey(ctx, known.Mine)
 		t.wakeOthers(in)
+	}
+	if err == nil {
+		t.reportOrphaned(ctx)
 	}
 	if err == nil && known.First && !t.verdict.all { // what is left out now would be read from its beginning
 		in.taken, err = t.verdict, bolt.Outage(errors.New("the files keep being renamed while they are listed"))

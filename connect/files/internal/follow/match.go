@@ -135,8 +135,7 @@ func (s *survey) match(ctx context.Context, claims []*claim) {
 	for _, c := range claims {
 		s.relabel(c)
 	}
-	files := len(s.files)
-	if s.addSuccessors(ctx, claims); len(s.files) > files {
+	if s.addSuccessors(ctx, claims); s.admitted {
 		s.matchByText(ctx, slices.DeleteFunc(slices.Clone(homeless), func(c *claim) bool { return c.home != nil || !c.sought && !c.gone }))
 	}
 	// Under SkipChanged and RereadChanged, a listing may give the file to a successor before the reader has asked.
@@ -244,6 +243,9 @@ func (c *claim) mayBeIn(f *LogFile, by fit) bool {
 	if f.role == roleStray {
 		dir, name := filepath.Split(string(c.file.Base))
 		named = c.was != nil && c.was.real == f.real || strings.HasPrefix(f.real, dir) && (f.packed || strings.HasPrefix(filepath.Base(f.real), StemOf(name)))
+	}
+	if by == fitExact && f.role != roleLive && isNumbered(string(c.file.Base), f.base) {
+		named = true // the generation was found under a rotated name of the file's log, and has been renumbered
 	}
 	kin, long := named && !c.gone, c.file.Size >= Telling
 	switch {

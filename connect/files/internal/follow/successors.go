@@ -87,6 +87,7 @@ func (s *survey) admit(ctx context.Context, path, log, base string, since int64)
 		s.read(ctx, f)
 	}
 	if f := s.byPath[path]; f != nil && !f.taken {
+		s.admitted = true
 		if f.log, f.base, f.role = log, base, min(f.role, roleRotated); f.role == roleStray && f.Modified > since && !s.excludes(f) {
 			f.role = roleSibling
 		}

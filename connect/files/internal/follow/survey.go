@@ -37,6 +37,7 @@ type survey struct {
 	began    int64                          // see since
 	loose    []string                       // archives beside logs, whose names tell none
 	numbered map[string]map[string][]string // by directory; see numberedFor
+	admitted bool                           // admit has made a file a rotated one, which may be a home
 	byLog    map[string][]*LogFile
 	nearby   map[string][]string
 	stats    map[string]fsys.Stat // of nearby
