@@ -66,6 +66,29 @@ func TestFileIsRotatedBeforeItsTurn(t *testing.T) {
 	}
 }
 
+// The source stops when it has read only the banner of a file. The log is then rotated twice.
+func TestRotationsAfterABanner(t *testing.T) {
+	for _, rotator := range rotators {
+		t.Run(rotator.name, func(t *testing.T) {
+			t.Parallel()
+			h, l := scriptedLog(t, rotator)
+			l.rotate()
+			l.append(l.name, []byte("banner\n"))
+			h.catchUp()
+			h.kill()
+			for range 2 {
+				l.write()
+				l.rotate()
+			}
+			l.write()
+			h.catchUp()
+
+			h.banners, h.late = true, false
+			h.check()
+		})
+	}
+}
+
 // Between two listings, a writer appends to a file that has ended, and the file is compressed. The archive has that
 // line. Only the next one is lost.
 func TestLateLineIsCompressed(t *testing.T) {

@@ -435,6 +435,7 @@ func TestKnownHistories(t *testing.T) {
 		700779241,  // likewise under copytruncate, where it has the same inode too
 		2026317548, // a file is rotated before its turn, and the next one has its banner and its inode
 		2016819,    // a short file is taken for a log of its own, copied with its directory, and renumbered
+		77006223,   // a position has only a banner, and the log is truncated until that generation has expired
 	} {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()

@@ -138,6 +138,9 @@ func (s *survey) match(ctx context.Context, claims []*claim) {
 	if s.addSuccessors(ctx, claims); s.admitted {
 		s.matchByText(ctx, slices.DeleteFunc(slices.Clone(homeless), func(c *claim) bool { return c.home != nil || !c.sought && !c.gone }))
 	}
+	for _, c := range claims {
+		s.leaveTruncated(ctx, c)
+	}
 	// Under SkipChanged and RereadChanged, a listing may give the file to a successor before the reader has asked.
 	follows := map[*LogFile]string{}
 	for _, c := range claims {
@@ -157,6 +160,32 @@ func (s *survey) match(ctx context.Context, claims []*claim) {
 			}
 		}
 	}
+}
+
+// leaveTruncated moves a generation from the live file to a copy. If little more than a banner was seen of it, the live
+// file fits it also after a truncation. A later copy that begins alike, and that the live file does not repeat, shows
+// that there was one.
+func (s *survey) leaveTruncated(ctx context.Context, c *claim) {
+	live := c.home
+	if !c.live() || c.held || c.ended || c.file.Size >= Telling || c.file.Modified == 0 || !c.file.isIn(live) {
+		return
+	}
+	var copies []*LogFile
+	for _, f := range s.ofLog(live.log) {
+		rotated := f.role != roleLive && f.role != roleStray
+		if !rotated || f.taken || f.Modified <= c.file.Modified {
+			continue
+		}
+		if f.fits(ctx, &c.file.Fingerprint, false) == fitLonger && !s.isCopy(ctx, f) {
+			copies = append(copies, f)
+		}
+	}
+	if len(copies) == 0 {
+		return
+	}
+	oldest := s.sequence(copies, nil, nil).files[0]
+	live.taken, oldest.taken = false, true
+	c.home, c.fit, c.doubtful = oldest, fitLonger, true
 }
 
 func (s *survey) matchByText(ctx context.Context, homeless []*claim) {
