@@ -436,6 +436,7 @@ func TestKnownHistories(t *testing.T) {
 		2026317548, // a file is rotated before its turn, and the next one has its banner and its inode
 		2016819,    // a short file is taken for a log of its own, copied with its directory, and renumbered
 		77006223,   // a position has only a banner, and the log is truncated until that generation has expired
+		500006339,  // a second gap in a truncated file with a banner needs a report of its own
 	} {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()

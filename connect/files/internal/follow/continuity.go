@@ -143,6 +143,9 @@ func lookalikes(claims []*claim) map[string][]*claim {
 // returns how much of it is to be skipped.
 func (t *tracker) vouch(ctx context.Context, f *LogFile, before *claim, q sequence, alike []*claim) (skip int64, err error) {
 	key := fmt.Sprint(f.Inode, f.Born, f.group)
+	if before != nil {
+		key += before.name // the generations of a truncated file may agree in all the rest
+	}
 	if i := slices.IndexFunc(alike, func(c *claim) bool { return c.changed == f }); i >= 0 && t.SkipChanged {
 		skip = min(alike[i].file.Size, f.Size)
 		t.report(ctx, key, sayChanged, f.path, skip, "SkipChanged")
