@@ -25,7 +25,10 @@ func Run(ctx context.Context, t topology.Topology, options ...Option) (*Report, 
 // add operators of their own.
 func Plan(t topology.Topology, options ...Option) (*topology.Plan, error) {
 	p, _, err := local.Plan(t, local.Configured(options))
-	return p, err
+	if err != nil {
+		return nil, err
+	}
+	return p, p.Refusal()
 }
 
 // Replayed says which part of a task's work Replay has repeated: the items after number From of all that the task has consumed (of a spout:

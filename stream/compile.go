@@ -82,6 +82,13 @@ func (c *compiler) warn(n *node, format string, args ...any) {
 	o.warnings = append(o.warnings, fmt.Sprintf("step %q: ", n.name)+fmt.Sprintf(format, args...))
 }
 
+// refuse reports a step that could give a wrong result. The text ends with the remedy. Unlike reject it leaves the plan
+// whole, so that what an earlier release has stored for such a job can still be drained and saved.
+func (c *compiler) refuse(n *node, format string, args ...any) {
+	o := c.of[n]
+	o.refusals = append(o.refusals, &Error{Topology: c.t.name, Step: n.name, Problem: fmt.Sprintf(format, args...)})
+}
+
 // checkRescaled rejects numbers of tasks that Parallel would reject, and names that no step has.
 func (c *compiler) checkRescaled() {
 	steps := namesOf(c.t.nodes)

@@ -40,6 +40,7 @@ type chain struct {
 	streams  []*channelOut
 	calls    map[*output][]portOf // the ports that a step's output reaches by a call
 	warnings []string
+	refusals []error
 
 	pointwise bool  // see planTime
 	releases  bool  // see releasesWhenIdle

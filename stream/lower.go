@@ -102,7 +102,7 @@ func stateless(port operator.Push) *operator.Part {
 
 // meaning describes the operator for the plan's version.
 func (o *chain) meaning() *meaning.Operator {
-	m := &meaning.Operator{Identifies: writesAs[Identifier](o.nodes[0]), Warnings: o.warnings}
+	m := &meaning.Operator{Identifies: writesAs[Identifier](o.nodes[0]), Warnings: o.warnings, Refusals: o.refusals}
 	m.Display, m.Releases = o.display(), o.releases
 	m.Watches = o.nodes[0].table != nil && o.nodes[0].table.Watches > 0
 	for _, n := range o.nodes {

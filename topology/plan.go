@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"errors"
 	"time"
 
 	"github.com/askback/askback/bolt"
@@ -61,6 +62,18 @@ func (p *Plan) Warnings() (all []string) {
 		}
 	}
 	return all
+}
+
+// Refusal returns why the plan could give a wrong result, with the steps and the remedies, or nil. Such a plan gets
+// no input. It runs only to drain and save what an earlier release has stored for it.
+func (p *Plan) Refusal() error {
+	var all []error
+	for _, o := range p.Operators {
+		if o.typed != nil {
+			all = append(all, o.typed.Refusals...)
+		}
+	}
+	return errors.Join(all...)
 }
 
 // Operator returns the operator of that name, or nil if there is none.

@@ -83,7 +83,7 @@ func (r *run) attempt(ctx context.Context, t topology.Topology) (*Report, error)
 	r.deploy = deployOf(r.plan, steps, r.opt.Version)
 	r.demand = demand.Of(r.plan, steps)
 	r.isCache = task.IsCache(r.plan)
-	if err := errors.Join(r.checkSchedule(), r.checkLostAgain(), r.checkFile(ctx)); err != nil {
+	if err := errors.Join(r.plan.Refusal(), r.checkSchedule(), r.checkLostAgain(), r.checkFile(ctx)); err != nil {
 		return nil, err
 	}
 	if err := r.open(ctx); err != nil {

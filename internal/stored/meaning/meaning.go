@@ -18,6 +18,7 @@ type Operator struct {
 
 	// The rest is not in the version.
 	Warnings []string
+	Refusals []error
 	Inputs   []Input
 	Display  Display
 	Watches  bool // it ticks only to watch the mirror of a table, which earlier rules did not
