@@ -18,8 +18,6 @@ type logAhead struct {
 	// complete: nothing was released beyond the newest snapshot, so a trial needs no input. Such a
 	// snapshot is stored with wave 0, which no other has. A spout reports its waves to nobody.
 	complete bool
-	// ceasing: it logs ahead until a snapshot is durable that does not claim to be complete.
-	ceasing bool
 
 	position int // bytes that the last snapshot had beside frames; see recovery.LargePosition
 	waiting  int // bytes of the frames that were sealed since
@@ -97,7 +95,7 @@ func (m *machine) freezeAhead() {
 	a := &m.logged
 	a.waiting, a.frozenAt = 0, m.Now
 	// An incarnation that did not log ahead may have released more than this one has emitted.
-	if a.complete = a.complete || !m.Account.Recovery.Open() && !m.inDebt(); a.complete && !a.ceasing {
+	if a.complete = a.complete || !m.Account.Recovery.Open() && !m.inDebt(); a.complete {
 		m.snap.capturedWave = 0
 	}
 }
@@ -109,12 +107,5 @@ func (m *machine) storedAhead() {
 		for k := out.Retained.Find(out.Captured+1) - 1; k >= out.sent; k-- {
 			out.Retained.At(k).Gate = 0
 		}
-	}
-	switch {
-	case !m.logged.ceasing || m.Snap.Adrift():
-	case m.logged.waiting > 0: // only a snapshot opens their gates
-		m.Snap.Anchor()
-	default:
-		m.LogAhead, m.logged = false, logAhead{}
 	}
 }

@@ -119,10 +119,6 @@ func (m *machine) Step(ev recovery.Event, do *recovery.Actions) {
 	case recovery.Anchor:
 		m.Snap.Anchor()
 		m.considerSnapshot()
-	case recovery.CeaseAhead:
-		m.logged.ceasing = true
-		m.Snap.Anchor()
-		m.considerSnapshot()
 	case recovery.Voided, recovery.SinkDue:
 		if !m.Stage.Finished() { // no snapshot follows the last one
 			m.Snap.Change()

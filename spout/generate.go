@@ -94,7 +94,7 @@ func (g *generated) Next(ctx context.Context, out Emitter) error {
 			if g.next += g.parallel; yield.Load() {
 				return nil
 			}
-		case made > 0 && (errors.Is(err, io.EOF) || errors.Is(err, ErrIdle)):
+		case made > 0 && (err == io.EOF || errors.Is(err, ErrIdle)):
 			return nil // the next call returns it again, without output
 		default:
 			return err

@@ -4,9 +4,9 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"io"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/connector/source/ending"
 )
 
 // Repeat is a source that reads another one n times over. N below 1 counts as 1.
@@ -33,7 +33,7 @@ func (r *repeated) Open(ctx bolt.Context) error {
 func (r *repeated) Next(ctx context.Context, out Emitter) error {
 	for {
 		err := r.Spout.Next(ctx, out)
-		if !ending.Is(err) || r.pass+1 >= r.passes {
+		if err != io.EOF || r.pass+1 >= r.passes {
 			return err
 		}
 		if err := r.Spout.Seek(r.start); err != nil {

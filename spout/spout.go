@@ -36,8 +36,8 @@ func (a *away) Unwrap() []error { return []error{a.error, ErrIdle} }
 type Spout interface {
 	// Next emits the next tuples, usually one, at most a few. It returns io.EOF when the input has ended (and must not have
 	// emitted in that call), and ErrIdle when there is no tuple now. Any other error fails the task, which is restarted and
-	// seeks to its last snapshot. An io.EOF within bolt.Outage, bolt.Permanent, Away or a net.Error is not the end;
-	// one that is wrapped otherwise is, with a warning.
+	// seeks to its last snapshot. Only io.EOF itself ends the input. An error that wraps it, as that of a broken
+	// connection does, is a failure.
 	Next(ctx context.Context, out Emitter) error
 	// Position appends to dst the encoded position of the next call of Next.
 	Position(dst []byte) []byte

@@ -6,7 +6,7 @@ package stream
 //
 // It is on by default for files.Follow and for compacted Kafka topics; see Source. It needs the
 // strategy backtrack. Any start may change it, also one after a crash. When a source has used its share
-// of the log, it waits under LogAhead(true). By default it warns, and goes on without logging ahead.
+// of the log, it waits until the servers have synced it.
 func (s Stream[T]) LogAhead(on bool) Stream[T] {
 	stepOf(s.t, s.from, "LogAhead").setLogAhead(on)
 	return s

@@ -31,8 +31,7 @@ type Reader[T any] interface {
 	// Next emits the next values, at most a few. It returns io.EOF when the input has ended (and must not have emitted in
 	// that call), and spout.ErrIdle when there is no value now. Any other error fails the task, which is restarted and
 	// seeks to its last snapshot. The context ends when the task is stopped.
-	// An io.EOF within bolt.Outage, bolt.Permanent, spout.Away or a net.Error is not the end;
-	// one that is wrapped otherwise is, with a warning.
+	// Only io.EOF itself ends the input. An error that wraps it, as that of a broken connection does, is a failure.
 	Next(ctx context.Context, out func(T)) error
 	// Position appends to dst the encoded position of the next call of Next.
 	Position(dst []byte) []byte

@@ -135,7 +135,6 @@ func (c *compiler) operator(n *Node, override map[string]int) {
 		c.bolt(at, n)
 	}
 	o.LogAhead = c.logsAhead(at, n)
-	o.MustLogAhead = o.LogAhead && n.logs
 	if n.idles && (!n.isSpout || o.IdleAfter < time.Millisecond) {
 		c.fail(at, "IdleAfter(%v): it is for a spout, and at least 1ms", o.IdleAfter)
 	}

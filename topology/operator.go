@@ -43,8 +43,7 @@ type Operator struct {
 	Disk    *state.Disk // where its keyed state lives; nil: in memory. The plan's version covers only whether it is nil
 	Standby bool        // each of its tasks has a standby. Not in the plan's version
 
-	LogAhead     bool // a spout stores its tuples before it sends them. Not in the plan's version
-	MustLogAhead bool // it is declared to, so it waits for room in the log and never goes on without
+	LogAhead bool // a spout stores its tuples before it sends them. Not in the plan's version
 
 	Tasks []*Task // by index of their alias
 

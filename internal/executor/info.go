@@ -111,7 +111,6 @@ func (e *Executor) publish(in *incarnation) {
 	in.published = time.Now()
 	proven := in.core.Proven()
 	st := in.core.Status()
-	in.core.WarnIfBehindReads() // before the lock, since the user hears it
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	i := &e.info

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 	"unicode/utf8"
@@ -21,7 +20,7 @@ import (
 
 // rejectNine runs the numbers below 10, raised by shift, into a sink that makes a dead letter of a nine. Unless the
 // run is the last, it is killed at that letter, and has no snapshot.
-func rejectNine(t *testing.T, dir string, shift int64, last bool, options ...askback.Option) (int64, error) {
+func rejectNine(t *testing.T, dir string, shift int64, last bool, options ...askback.Option) error {
 	ctx, kill := context.WithTimeout(t.Context(), time.Minute)
 	defer kill()
 	top := stream.New("nines")
@@ -42,44 +41,26 @@ func rejectNine(t *testing.T, dir string, shift int64, last bool, options ...ask
 		}
 		return nil
 	}})
-	return countMisjudged(ctx, top, dir, options...)
+	return runWithoutSnapshots(ctx, top, dir, options...)
 }
 
-// countMisjudged runs a job without snapshots, and returns how often it has warned of a verdict on another value.
-func countMisjudged(ctx context.Context, top *stream.Topology, dir string, options ...askback.Option) (int64, error) {
-	var warnings atomic.Int64
-	count := askback.OnEvent(func(e askback.Event) {
-		if e.Err != nil && strings.Contains(e.Err.Error(), "is given up in its place") {
-			warnings.Add(1)
-		}
-	})
-	options = append(options, askback.WithDir(dir), askback.WithSnapshotEvery(time.Hour), count)
-	_, err := askback.Run(ctx, top, options...)
-	return warnings.Load(), err
+func runWithoutSnapshots(ctx context.Context, top *stream.Topology, dir string, options ...askback.Option) error {
+	_, err := askback.Run(ctx, top, append(options, askback.WithDir(dir), askback.WithSnapshotEvery(time.Hour))...)
+	return err
 }
 
 // The log says that the tenth tuple was given up, and a changed function makes that another one.
 func TestVerdictOnAnotherTuple(t *testing.T) {
-	killed := func(t *testing.T) string {
-		dir := t.TempDir()
-		if _, err := rejectNine(t, dir, 0, false); !errors.Is(err, context.Canceled) {
-			t.Fatal(err)
-		}
-		return dir
+	for name, options := range map[string][]askback.Option{"another program": {calledWith("other")}, "the same": nil} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			if err := rejectNine(t, dir, 0, false); !errors.Is(err, context.Canceled) {
+				t.Fatal(err)
+			}
+			says(t, rejectNine(t, dir, 100, true, options...), "is not the one that was given up")
+			must.Do(t, rejectNine(t, dir, 0, true))
+		})
 	}
-	t.Run("another program", func(t *testing.T) {
-		dir := killed(t)
-		_, err := rejectNine(t, dir, 100, true, calledWith("other"))
-		differs(t, err, "is not the one that was given up")
-		if warnings, err := rejectNine(t, dir, 0, true); err != nil || warnings != 0 {
-			t.Errorf("the earlier program: %v, %d warnings", err, warnings)
-		}
-	})
-	t.Run("the same program", func(t *testing.T) {
-		if warnings, err := rejectNine(t, killed(t), 100, true); err != nil || warnings != 1 {
-			t.Errorf("%v, %d warnings", err, warnings)
-		}
-	})
 }
 
 // A step before AssignTime applies its policy inside the operator of its source, which logs the verdict with its reads.
@@ -87,7 +68,7 @@ func TestVerdictOfASourceOnAnotherValue(t *testing.T) {
 	input := filepath.Join(t.TempDir(), "numbers")
 	rest := strings.Repeat("11\n", 1<<20) // keeps the source from its end, where it would store a snapshot
 	must.Do(t, os.WriteFile(input, []byte("8\n9\n10\n"+rest), 0o600))
-	run := func(dir string, shift int64) int64 {
+	run := func(dir string, shift int64) error {
 		ctx, kill := context.WithTimeout(t.Context(), time.Minute)
 		defer kill()
 		top := stream.New("nines")
@@ -106,17 +87,14 @@ func TestVerdictOfASourceOnAnotherValue(t *testing.T) {
 			}
 			return nil
 		}})
-		warnings, err := countMisjudged(ctx, top, dir)
-		if !errors.Is(err, context.Canceled) {
-			t.Fatal(err)
-		}
-		return warnings
+		return runWithoutSnapshots(ctx, top, dir)
 	}
-	for shift, want := range map[int64]int64{0: 0, 100: 1} {
-		dir := t.TempDir()
-		run(dir, 0)
-		if warnings := run(dir, shift); warnings != want {
-			t.Errorf("raised by %d: %d warnings, want %d", shift, warnings, want)
-		}
+	dir := t.TempDir()
+	if err := run(dir, 0); !errors.Is(err, context.Canceled) {
+		t.Fatal(err)
+	}
+	says(t, run(dir, 100), "is not the one that was given up")
+	if err := run(dir, 0); !errors.Is(err, context.Canceled) {
+		t.Errorf("the earlier function does not resume: %v", err)
 	}
 }

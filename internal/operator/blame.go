@@ -25,8 +25,11 @@ type guard struct {
 	cause      error // why the running value is given up
 	own        bool  // the step itself has failed, and has passed nothing on
 	turn, seen uint64
-	told       bool // it has warned that a recorded verdict has met another value
 }
+
+// errMisjudged keeps a replay from giving up a value that has never failed.
+var errMisjudged = bolt.Permanent(errors.New("this value is not the one that was given up in its place before the " +
+	"restart: make the steps before this one deterministic, and drain the job before you change what they emit"))
 
 // Guard returns the port of a step with its policy. Dead emits a dead letter; it is nil for Drop.
 func (h Host) Guard(port Push, dead func(id, reason string, v Ref)) Push {
@@ -47,9 +50,9 @@ func (h Host) Guard(port Push, dead func(id, reason string, v Ref)) Push {
 		given.set(v)
 		if recorded, ok := b.Recalled(name, g.seen); ok {
 			sum, reason := reading.CutSum(recorded)
-			if sum != "" && !g.told && sum != h.sumOf(given) {
-				g.told = true
-				h.WarnHere(reading.Misjudged)
+			if sum != "" && sum != h.sumOf(given) {
+				h.Fail(errMisjudged)
+				return
 			}
 			g.cause = errors.New(reason)
 		} else {

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/connector/source/ending"
 	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/operator/contract"
 	"github.com/askback/askback/internal/stored"
@@ -85,10 +84,10 @@ func (r *reader) Next(ctx context.Context, out spout.Emitter) error {
 		r.given, r.calls = ctx, reading.WithSteps(ctx, r.forSource())
 	}
 	err := r.Read(r.calls)
-	if r.small && ending.Is(err) && r.release() {
+	if r.small && err == io.EOF && r.release() {
 		err = nil // the end comes with the next call, for a call that emits is not the last one
 	}
-	if ending.Is(err) && r.err == nil {
+	if err == io.EOF && r.err == nil {
 		r.setErr(r.finishSinks(ctx))
 	}
 	if err != nil && r.small && errors.Is(err, spout.ErrIdle) {

@@ -50,7 +50,6 @@ const (
 	Voided                                    // a sink ignores or has replaced its stored position, which is news for a snapshot
 	SinkDue                                   // a sink has output to publish with the next snapshot, though it has got no tuple since the last one
 	StandIn                                   // the incarnation takes no snapshot, and needs none to be clean while it is parked
-	CeaseAhead                                // a spout is to log ahead no more; that is stored before the next Poll
 	Suspended                                 // the run goes on, but from now on the task takes other events within it; see Status.Patient
 	Shown                                     // a reader has seen the state; Value: see Shower
 	SnapshotAwaited                           // a reader has seen the state, and waits for a snapshot of it

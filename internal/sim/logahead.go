@@ -10,7 +10,7 @@ import (
 const (
 	// Vanishing has all spouts log ahead. Input is gone once anything that follows from it has left its task.
 	Vanishing = 1
-	// Switching has each rollout of a program decide anew whether they do. Some cease to for lack of room.
+	// Switching has each rollout of a program decide anew whether they do.
 	Switching = 2
 )
 
@@ -23,13 +23,10 @@ func (w *World) declareAhead(cfg *task.Config) {
 	switch mode := w.scenario.Settings.LogAhead; {
 	case t.Operator.Spout == nil || !w.strategy.Described().KeepsIDs():
 	case mode == Vanishing:
-		t.Operator.LogAhead, t.Operator.MustLogAhead = w.scenario.Bug != Unlogged, true
+		t.Operator.LogAhead = w.scenario.Bug != Unlogged
 	case mode == Switching:
 		d := &w.result.deploys
 		t.Operator.LogAhead = rand.NewPCG(w.scenario.Seed, uint64(w.deploy.rollouts+d.drained)).Uint64()&1 == 0
-		if t.Operator.MustLogAhead = w.scenario.Seed%3 == 0; w.scenario.Seed%3 == 1 {
-			cfg.LogRoom = func() int64 { return 256 << (w.scenario.Seed % 5) }
-		}
 	}
 }
 

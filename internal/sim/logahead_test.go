@@ -38,17 +38,6 @@ func TestLogAhead(t *testing.T) {
 	}
 }
 
-// Nothing else wakes these spouts when they cease to log ahead.
-func TestQuietSpoutCeasesToLogAhead(t *testing.T) {
-	report, err := Sweep(517, 1, 1, func(seed uint64) Scenario { return aheadOf(seed, Switching) }, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, r := range report.Failures {
-		t.Errorf("%v", r)
-	}
-}
-
 func TestLogAheadBugs(t *testing.T) {
 	for _, bug := range []Bug{Unlogged, "early_release"} {
 		mustCatch(t, bug, 50, func(seed uint64) Scenario {

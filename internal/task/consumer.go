@@ -36,8 +36,6 @@ type consumer struct {
 	poison []poison // see inheritPoison
 	from   uint64
 
-	toldMisjudged bool // this incarnation has warned; see misjudged
-
 	keyAt   recovery.Tick // see sampleKey
 	sampled tuple.Cursor  // over the frame of a sampled tuple
 

@@ -71,7 +71,8 @@ type Export struct {
 	dormant  *remainsCopy
 	open     bool
 
-	noSamples bool
+	noSamples  bool
+	checkReads func() error
 }
 
 // Export begins the task's part of the savepoint id. Put takes blocks of at most maxBlock bytes, and may keep them.
@@ -85,7 +86,7 @@ func (c *Core) ExportWithoutSamples(id string, maxBlock int, put func(block []by
 }
 
 func (c *Core) export(e *Export, maxBlock int, put func(block []byte)) (*Export, error) {
-	e.of, e.quiesced = &c.savepoints, c.Quiesced
+	e.of, e.quiesced, e.checkReads = &c.savepoints, c.Quiesced, c.checkReads
 	m, err := e.describe()
 	if err != nil {
 		return nil, err
@@ -133,6 +134,9 @@ var ErrMoving = errors.New("does not stand still")
 func (e *Export) Rest() error {
 	if _, still := e.quiesced(); !still && !e.of.done {
 		return fmt.Errorf("task %v %w", e.of.cfg.Task.Alias, ErrMoving)
+	}
+	if err := e.checkReads(); err != nil {
+		return err
 	}
 	m, err := e.describe()
 	if err != nil {

@@ -20,7 +20,6 @@ type reads struct {
 	safe   uint64 // the same of the last one that no restart goes back beyond
 
 	finished bool // the operator has; no entry records that
-	warned   bool // see WarnIfBehindReads
 
 	forRecord, forSnapshot []waitingRead // in the order of their gates
 }
@@ -60,20 +59,15 @@ func (c *Core) Readable() error {
 	return fmt.Errorf("the state of task %v %w: %s", c.cfg.Task.Alias, ErrUnreadable, why)
 }
 
-// WarnIfBehindReads warns if a drain has stopped waiting for the input that readers have seen before a crash. The log
-// remembers what is left of that input, and a savepoint does not.
-func (c *Core) WarnIfBehindReads() {
-	if !c.phase.draining || c.phase.routine || c.reads.warned {
-		return
-	}
+// checkReads fails if a drain has stopped waiting for input that readers had seen before a crash. The log remembers
+// what is left of that input. A savepoint does not, so reads would go back after a start from it.
+func (c *Core) checkReads() error {
 	shower, logs := c.machine.(recovery.Shower)
-	if !logs || shower.Showable(0) || !c.machine.Status().Clean {
-		return
+	if !logs || c.phase.routine || c.phase.parked || c.savepoints.done || shower.Showable(0) {
+		return nil
 	}
-	c.reads.warned = true
-	const text = "the drain has not received all input that reads of state had seen before the crash, so after a " +
-		"change of plan reads can be lower for a while: let this program run until it is ready, and drain again"
-	c.warn(c.cfg.Task.Operator.Name, text)
+	return fmt.Errorf("task %v has yet to receive input that reads of its state had seen before the crash: "+
+		"let this program run until it is ready, and try again", c.cfg.Task.Alias)
 }
 
 // Show reports whether the present state is safe from failures. If not, it calls done as soon as it is,

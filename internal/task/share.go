@@ -10,15 +10,13 @@ import (
 
 // A share is the room in the log of a spout that logs ahead. All its output passes through the log,
 // and stays until the servers have synced it. Without a bound a backlog would fill the log, and no
-// other task could store a snapshot or begin an incarnation. A spout that must log ahead stops
-// reading, and not storing, so a drain never waits for room. Any other ceases to log ahead: its
-// program has not asked to be slowed down, and unread input may vanish too.
+// other task could store a snapshot or begin an incarnation. A spout that has used its share stops
+// reading, and not storing, so a drain never waits for room.
 type share struct {
 	frames []int // bytes in each snapshot that the log still has, oldest first
 	bytes  int64 // their sum
 	next   int   // of the snapshot on its way
 	used   bool  // up, at the last poll
-	ceased bool  // to log ahead, for this incarnation
 
 	purgeAt recovery.Tick // while it is used up
 }
@@ -35,12 +33,10 @@ const assumedRoom = 1 << 30
 
 const moreShare = "raise the log's limit (askback task-log; in a local run the free disk, or max_bytes of its stream)"
 
-func (d *source) logsAhead() bool { return d.cfg.Task.Operator.LogAhead && !d.share.ceased }
-
 // captured notes the machine's part of a snapshot. One without frames does not count, or those of a
 // spout that waits could keep it waiting.
 func (d *source) captured(machine []byte) {
-	if d.share.next = 0; d.logsAhead() {
+	if d.share.next = 0; d.cfg.Task.Operator.LogAhead {
 		d.share.next = min(len(machine), d.machine.Status().Retained)
 	}
 }
@@ -62,7 +58,7 @@ func (s *share) stored(kept int) {
 // lacksRoom ends a poll before the spout is called, if its share is used up. The tasks that log
 // ahead have a third of the log together.
 func (d *source) lacksRoom() bool {
-	if d.cfg.LogRoom == nil || d.share.ceased || d.share.bytes == 0 && !d.share.used {
+	if d.cfg.LogRoom == nil || d.share.bytes == 0 && !d.share.used {
 		return false
 	}
 	tasks := 0
@@ -77,14 +73,6 @@ func (d *source) lacksRoom() bool {
 			d.Away(nil)
 		}
 		return false
-	}
-	if op := d.cfg.Task.Operator; !op.MustLogAhead {
-		d.warn(op.Name, fmt.Sprintf("the source has used its %d KiB of the task log, and logs ahead no more until its task restarts, so a replay needs its input: "+
-			moreShare+", or declare LogAhead(true) to have it wait for room, or LogAhead(false)", room>>10))
-		d.share.ceased = true
-		d.handle(recovery.Event{Kind: recovery.CeaseAhead})
-		d.consumed()
-		return true
 	}
 	d.Away(fmt.Errorf("the source logs ahead, has used its %d KiB of the task log, and reads on when the servers have synced them: "+
 		"to read faster, "+moreShare+", or declare LogAhead(false)", room>>10))

@@ -9,7 +9,6 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/connector/source/ending"
 	"github.com/askback/askback/internal/connector/source/position"
 	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/operator"
@@ -95,7 +94,7 @@ func (d *source) poll() bool {
 	d.woken.Store(false)
 	d.rest, d.idle, d.vacant = 0, false, false
 	if d.lacksRoom() {
-		return d.share.ceased // its snapshot is work, and no pause wakes the task for it
+		return false
 	}
 	d.outputs.birth = d.cfg.Now().UnixNano()
 	sparing := d.phase.quiesce() != 0
@@ -112,10 +111,7 @@ func (d *source) poll() bool {
 		case err == nil:
 			err = d.outputs.err
 		case contract.OfStep(err), bolt.IsPermanent(err):
-		case ending.Is(err):
-			if err != io.EOF {
-				d.Warn("the input counts as ended, since this error wraps io.EOF (if it is a failure, return it as bolt.Outage; else return io.EOF itself)", err)
-			}
+		case err == io.EOF: // a broken connection often is a wrapped one
 			if d.tracker != nil {
 				d.tracker.Pending().InputEnded()
 				d.consumed()

@@ -3,7 +3,6 @@ package source
 import (
 	"errors"
 	"fmt"
-	"io"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/source/reading"
@@ -33,10 +32,10 @@ func (r *reader) label(p *partition) string {
 	return "partition " + p.name
 }
 
-// failure returns an error of a connector for the task. That must not take it for the end of the
-// input, or for a pause, because of what it wraps: a broken connection often is an io.EOF.
+// failure returns an error of a connector for the task. The task must not take it for a pause
+// because of what it wraps.
 func failure(what string, err error) error {
-	if !errors.Is(err, io.EOF) && !errors.Is(err, spout.ErrIdle) {
+	if !errors.Is(err, spout.ErrIdle) {
 		return fmt.Errorf("%s: %w", what, err)
 	}
 	flat := fmt.Errorf("%s: %v", what, err)

@@ -139,7 +139,6 @@ var taskVerbs = map[string]func(*task){
 	"drain":   func(t *task) { t.running().tell(recovery.Event{Kind: recovery.Drain, Value: 1}) },
 	"park":    func(t *task) { t.running().tell(recovery.Event{Kind: recovery.Drain, Value: recovery.Parked}) },
 	"pass":    func(t *task) { t.running().tell(recovery.Event{Kind: recovery.Passed}) },
-	"cease":   func(t *task) { t.running().tell(recovery.Event{Kind: recovery.CeaseAhead}) },
 }
 
 // perform performs a command, and returns the actions of the tasks.

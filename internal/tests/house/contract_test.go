@@ -9,7 +9,7 @@ import (
 )
 
 // contractors are the packages through which a task and its operator meet.
-var contractors = []string{"internal/task", "internal/operator", "bolt", "spout", "stream", "internal/connector/source/ending"}
+var contractors = []string{"internal/task", "internal/operator", "bolt", "spout", "stream"}
 
 // An assertion to an interface without a name compiles whatever becomes of the methods that it was
 // meant to find, and then turns a feature off in silence.

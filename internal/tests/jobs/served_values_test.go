@@ -229,15 +229,16 @@ func TestReady(t *testing.T) {
 	probe("/readyz?caught-up", http.StatusOK, `"caught_up":true`)
 }
 
-// A drain does not wait for ever for a source that holds back what was read before a crash.
-func TestDrainBehindReadsWarns(t *testing.T) {
+// A drain does not wait for ever for a source that holds back what was read before a crash. It then leaves no
+// savepoint, from which reads would go back.
+func TestDrainBehindReadsLeavesNoSavepoint(t *testing.T) {
 	suite.System(t)
 	in, dir := crashedAfterRead(t)
 	for _, c := range []struct{ holdAt, warnings int }{{2, 1}, {0, 0}} {
 		in.holdAt(c.holdAt)
 		var warnings atomic.Int32
 		count := askback.OnEvent(func(e askback.Event) {
-			if strings.Contains(e.String(), "reads can be lower") {
+			if e.Kind == askback.NotSaved && strings.Contains(e.String(), "reads of its state had seen") {
 				warnings.Add(1)
 			}
 		})

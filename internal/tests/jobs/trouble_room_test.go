@@ -3,10 +3,13 @@
 package jobs
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 
@@ -19,12 +22,16 @@ import (
 )
 
 // The input is larger than its share of the account, whose server syncs too seldom for anything to be purged.
-func TestLogAheadByDefaultGivesWay(t *testing.T) {
+func TestLogAheadWaitsForRoom(t *testing.T) {
 	t.Parallel()
 	const n, room = 30_000, 64 << 20
 	j, log, path := newJob(t), new(runLog), filepath.Join(t.TempDir(), "in.log")
 	s := natstest.Serve(t, &server.Options{Host: "127.0.0.1", Port: server.RANDOM_PORT, JetStream: true, StoreDir: t.TempDir()})
-	must.Do(t, s.GlobalAccount().UpdateJetStreamLimits(map[string]server.JetStreamAccountLimits{"": {MaxStore: room, MaxMemory: -1, MaxStreams: -1, MaxConsumers: -1}}))
+	limit := func(bytes int64) error {
+		limits := server.JetStreamAccountLimits{MaxStore: bytes, MaxMemory: -1, MaxStreams: -1, MaxConsumers: -1}
+		return s.GlobalAccount().UpdateJetStreamLimits(map[string]server.JetStreamAccountLimits{"": limits})
+	}
+	must.Do(t, limit(room))
 	lines := make([]string, n)
 	for i := range lines {
 		lines[i] = fmt.Sprintf("%012d%1000s", i+1, "")
@@ -37,9 +44,20 @@ func TestLogAheadByDefaultGivesWay(t *testing.T) {
 	}
 	options := []askback.Option{askback.WithServer(s.ClientURL()), askback.WithKeep(), log.option()}
 	j.dir = ""
-	j.cutOff(program(lines[n-1][:12]), options...)
+	ctx, kill := context.WithTimeout(t.Context(), time.Minute)
+	defer kill()
+	waits := askback.OnProgress(func(askback.Progress) {
+		if log.times("reads on when the servers have synced") > 0 {
+			kill()
+		}
+	})
+	_, err := askback.Run(ctx, program(lines[n-1][:12]), append(options, waits)...)
+	if !errors.Is(err, context.Canceled) || j.written() == n {
+		t.Fatalf("the source has not waited: %v, %d lines", err, j.written())
+	}
+	must.Do(t, limit(-1))
+	j.must(program(lines[n-1][:12]), options...)
 	j.wantNumbered(n)
-	log.has(t, "logs ahead no more", "LogAhead(true)")
 	appendLine(t, path, "after")
 	if j.must(program("after"), options...); j.lines[len(j.lines)-1] != fmt.Sprint("after ", n+1) {
 		t.Errorf("the last line is %q", j.lines[len(j.lines)-1])

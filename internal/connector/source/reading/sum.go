@@ -26,7 +26,3 @@ func CutSum(recorded string) (sum, reason string) {
 	}
 	return recorded[:sumSize], recorded[sumSize:]
 }
-
-// Misjudged is the warning for a value whose Sum is not the recorded one.
-const Misjudged = "the log gives up a value that has changed since, and the new value is given up in its place. " +
-	"Make the steps before this one deterministic, and drain the job before you change what they emit"
