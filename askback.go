@@ -28,7 +28,10 @@ func Plan(t topology.Topology, options ...Option) (*topology.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	return p, p.Refusal()
+	if err := p.Refusal(); err != nil {
+		return nil, err
+	}
+	return p, nil
 }
 
 // Replayed says which part of a task's work Replay has repeated: the items after number From of all that the task has consumed (of a spout:

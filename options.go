@@ -58,10 +58,11 @@ func WithDomain(name string) Option { return func(c *config) { c.run.Domain = na
 
 // WithDir keeps the embedded server's store in a directory, which is made if need be: the same topology run there again
 // resumes where the last run ended, however it ended. Default: a temporary directory, removed at the end.
-func WithDir(dir string) Option { return func(c *config) { c.run.Dir = dir } }
+// An empty path, as from a variable that is not set, is an error.
+func WithDir(dir string) Option { return func(c *config) { c.run.Dir, c.run.DirGiven = dir, true } }
 
 // WithKeep leaves the topology's log on the server given by WithServer when the run ends, and resumes from one that is
-// there. Default: the log is deleted at the beginning and at the end.
+// there. Default: the run begins empty and deletes its log at the end. It refuses to start beside a kept log.
 func WithKeep() Option { return func(c *config) { c.run.Keep = true } }
 
 // WithStateDir sets the directory for the local files of state on disk; see package state/disk. They
@@ -259,8 +260,8 @@ const (
 // names sinks, it only lets those repeat their output; each start refuses a name that is no sink.
 // Choices such as WithDropState and WithWriteAgain count only if the job had not applied them before that backup.
 //
-// The default is LostRefuse for backups in S3 of a run that keeps its log. Otherwise the run starts empty, and warns. With
-// this option or that default, a job that has begun anew or moved its state takes a backup at once.
+// The default is LostRefuse. Only LostEmpty lets WithSavepoint name a file that is older than the newest backup.
+// A job that has begun anew or moved its state takes a backup at once.
 func WithIfLost(what IfLost, writeAgain ...string) Option {
 	return func(c *config) { c.run.IfLost, c.run.LostAgain = string(what), writeAgain }
 }

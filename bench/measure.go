@@ -97,8 +97,11 @@ func (m *measurement) run(ctx context.Context, st strategy.Strategy) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	options := []askback.Option{
-		askback.WithStrategy(st), askback.WithServer(s.Server), askback.WithDir(s.Dir),
+		askback.WithStrategy(st), askback.WithServer(s.Server),
 		askback.OnRecovery(m.onRecovery), askback.OnEvent(m.onEvent),
+	}
+	if s.Dir != "" {
+		options = append(options, askback.WithDir(s.Dir))
 	}
 	if s.Transport != "" {
 		options = append(options, askback.WithTransport(s.Transport))

@@ -38,7 +38,7 @@ type stop struct {
 func (l *line) stopOf(ctx context.Context, t topology.Topology, options []askback.Option) (stop, error) {
 	c := local.Configured(options)
 	s, dir := stop{ctx: ctx, keeps: c.Keeps()}, c.Dir
-	plan, err := askback.Plan(t, options...)
+	plan, _, err := local.Plan(t, c) // the run decides what a refused plan may do
 	if err != nil {
 		return s, err
 	}

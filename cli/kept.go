@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/askback/askback"
-	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/local"
 	"github.com/askback/askback/internal/status/health"
 )
@@ -47,13 +46,13 @@ type keeper struct {
 	current  attempt
 }
 
-// newKeeper returns nil without --keep-program. With it the environment counts as part of the program.
+// newKeeper returns nil without --keep-program. With it the declared variables count as part of the program.
 // It is called before Build, which may set variables.
 func (l *line) newKeeper(s *story) *keeper {
 	if !l.service.keepProgram {
 		return nil
 	}
-	now := record{Settings: append(l.split(l.whole), variableSettings(l.secretEnv)...)}
+	now := record{Settings: append(l.split(l.whole), l.variableSettings()...)}
 	l.ownFlags.VisitAll(func(f *flag.Flag) { now.Flags = append(now.Flags, "--"+f.Name) })
 	l.built += local.EnvironmentMark + environmentDigest(now.Settings)
 	now.Built = l.built
@@ -95,9 +94,6 @@ func (k *keeper) onWriters(w local.Writers) error {
 	}
 	if w.Needed && k.nextAttempt() {
 		return errHandover
-	}
-	if !w.Needed && k.current.guess {
-		k.story.warn("the earlier program has finished only with %v: %s", k.current, lifecycle.Unchecked)
 	}
 	last.forgetAttempts()
 	usable := k.was.Settings != nil

@@ -12,58 +12,30 @@ import (
 
 // An attempt is one run of a kept program.
 //
-// A setting that shapes output needs its recorded value. A broker that has moved, or a new password,
+// A setting that shapes output needs its recorded value. A broker that has moved
 // needs the present one. We cannot be sure which a setting is, so we try the recorded values first. A
 // wrong choice costs time and changes nothing, as long as the trial or a sink sees the difference.
 type attempt struct {
 	how   string   // "drain" or "park"
 	fresh []string // the settings that have their present values
-	// guess is set if one of them is no address. It may shape output, so the user is warned.
-	guess bool
 	// impatient is set if the program gives up at an outage, since other settings are yet to be tried.
 	impatient bool
 }
 
-const (
-	// mostGuesses bounds the settings that are tried one by one, each as a password that does not look like one.
-	mostGuesses = 4
-	// mostCrashes is how often an attempt may end the whole container, as by running out of memory.
-	mostCrashes = 3
-)
+// mostCrashes is how often an attempt may end the whole container, as by running out of memory.
+const mostCrashes = 3
 
 // attemptsFor returns the attempts in their order.
 func attemptsFor(was, now record) []attempt {
-	addresses, others := was.changes(now)
-	var all []attempt
-	add := func(how string, guessed ...string) {
-		all = append(all, attempt{how: how, fresh: slices.Concat(addresses, guessed), guess: len(guessed) > 0})
+	addresses, _ := was.changes(now)
+	if len(addresses) == 0 {
+		return []attempt{{how: "drain"}, {how: "park"}}
 	}
-	for _, how := range []string{"drain", "park"} {
-		all = append(all, attempt{how: how})
-		if len(addresses) > 0 {
-			add(how)
-		}
+	return []attempt{
+		{how: "drain", impatient: true}, {how: "drain", fresh: addresses, impatient: true},
+		{how: "park", impatient: true}, {how: "park", fresh: addresses, impatient: true},
+		{how: "park", fresh: addresses}, // no address has helped, so the outage is real, and this one waits for its end
 	}
-	for _, name := range others[:min(len(others), mostGuesses)] {
-		add("drain", name)
-	}
-	variables := slices.DeleteFunc(others, func(name string) bool {
-		return was.words(name, true) == nil && now.words(name, true) == nil
-	})
-	if len(variables) > 1 {
-		add("drain", variables...)
-	}
-	if len(variables) > 0 {
-		add("park", variables...)
-	}
-	if len(addresses)+len(others) == 0 {
-		return all
-	}
-	for i := range all {
-		all[i].impatient = true
-	}
-	add("park") // no setting has helped, so an outage is real, and this one waits for its end
-	return all
 }
 
 // String describes the attempt for the user.
@@ -95,11 +67,11 @@ func (c keptCopy) crashes(a attempt) int64 {
 }
 
 // reorder puts off the attempts during which the container has ended. That may have been a kill from
-// outside, so they still come before any guess.
+// outside, so they still come before the attempt that waits.
 func (c keptCopy) reorder(all []attempt) []attempt {
 	all = slices.DeleteFunc(all, func(a attempt) bool { return c.crashes(a) >= mostCrashes })
 	exact := 0
-	for exact < len(all) && !all[exact].guess && all[exact].impatient == all[0].impatient {
+	for exact < len(all) && all[exact].impatient == all[0].impatient {
 		exact++
 	}
 	slices.SortStableFunc(all[:exact], func(a, b attempt) int { return cmp.Compare(c.crashes(a), c.crashes(b)) })

@@ -24,37 +24,14 @@ func keeperOf(words string) *keeper {
 	return must.Get(p.parse(strings.Fields("--keep-program --dir d " + words))).newKeeper(nil)
 }
 
-func TestLooksSecret(t *testing.T) {
-	for want, all := range map[bool][]string{
-		true: {
-			"PGPASSWORD=x", "--db-pass=x", "API_KEY=x", "GITHUB_TOKEN=x", "AWS_SECRET_ACCESS_KEY=x", "DB=postgres://u:p@h/d",
-			"DB=host=h password = x", "DB=u:p@tcp(h:3306)/d", "NATS=nats://t0ken@h", "HOOK=https://h/?token=x",
-			"API_KEYS=x", "WEBHOOK_SECRETS=x", "MINIO_SECRETKEY=x", "HMAC_KEY=x", "NATS_CREDS=x", "AUTHORIZATION=x",
-			"HEADER=Bearer x", "BLOBS=AccountName=a;AccountKey=x", "HUB=Endpoint=sb://h/;SharedAccessKey=x",
-			"BLOB=https://h/b?sv=1&sig=x",
-		},
-		false: {
-			"LABEL=x", "TOKENIZER=words", "TOKEN_LIMIT=5", "--key=shop", "DSN=postgres://h/d", "MAIL=a@b.example",
-			"MAX_TOKENS=5", "PARTITION_KEY=shop", "ACCOUNT_KEY=iban", "AUTHORIZATION_TOPIC=cards",
-		},
-	} {
-		for _, text := range all {
-			name, value, _ := strings.Cut(text, "=")
-			if looksSecret(name, value) != want {
-				t.Errorf("%s: want %v", text, want)
-			}
-		}
-	}
-}
-
-func TestWhatCountsAsAnotherEnvironment(t *testing.T) {
-	for name, want := range map[string]bool{
-		"LABEL": true, "TZ": true, "DB_PASSWORD": false,
-		"HOSTNAME": false, "KAFKA_SERVICE_HOST": false, "INVOCATION_ID": false,
-	} {
-		before := keeperOf("").now.Built
+func TestOnlyDeclaredVariablesCount(t *testing.T) {
+	t.Setenv("LABEL", "one")
+	t.Setenv("DB_PASSWORD", "one")
+	const declared = "--env LABEL --env DB_PASSWORD"
+	for name, want := range map[string]bool{"LABEL": true, "DB_PASSWORD": false, "STRIPE_KEY": false} {
+		before := keeperOf(declared).now.Built
 		t.Setenv(name, "another")
-		differs := keeperOf("").now.Built != before
+		differs := keeperOf(declared).now.Built != before
 		if differs != want {
 			t.Errorf("%s counts: %v, want %v", name, differs, want)
 		}
@@ -63,9 +40,9 @@ func TestWhatCountsAsAnotherEnvironment(t *testing.T) {
 
 func TestOrderOfAttempts(t *testing.T) {
 	t.Setenv("LABEL", "old")
-	was := keeperOf("--brokers a:9092 --db-password one in.csv").now.withoutSecrets()
+	was := keeperOf("--brokers a:9092 --db-password one --env=LABEL in.csv").now.withoutSecrets()
 	t.Setenv("LABEL", "new")
-	now := keeperOf("--brokers=b:9092 --db-password=two in.csv").now
+	now := keeperOf("--brokers=b:9092 --db-password=two --env=LABEL in.csv").now
 	c := keptCopy(t.TempDir())
 	describe := func() (all []string) {
 		for _, a := range c.reorder(attemptsFor(was, now)) {
@@ -77,12 +54,12 @@ func TestOrderOfAttempts(t *testing.T) {
 		}
 		return all
 	}
-	const recorded = " [--brokers a:9092 --db-password=two in.csv] "
-	const moved = " [--brokers=b:9092 --db-password=two in.csv] "
+	const recorded = " [--brokers a:9092 --db-password=two --env=LABEL in.csv] "
+	const moved = " [--brokers=b:9092 --db-password=two --env=LABEL in.csv] "
 	want := []string{
 		"drain old" + recorded + "true", "drain old" + moved + "true",
 		"park old" + recorded + "true", "park old" + moved + "true",
-		"drain new" + moved + "true", "park new" + moved + "true", "park old" + moved + "false",
+		"park old" + moved + "false",
 	}
 	check := func(when string, want []string) {
 		t.Helper()
@@ -146,6 +123,7 @@ func TestSameProgramReplacesADamagedCopy(t *testing.T) {
 func TestSecretsAreNotRecorded(t *testing.T) {
 	t.Setenv("DB_PASSWORD", "hunter2")
 	t.Setenv("GIVEN", "hunter2")
+	t.Setenv("STRIPE_KEY", "hunter2")
 	secret := filepath.Join(t.TempDir(), "secret")
 	must.Do(t, os.WriteFile(secret, []byte("hunter2"), 0o600))
 	k := keeperOf("--db-password hunter2 --secret-file GIVEN=" + secret + " --secret-env GIVEN postgres://u:hunter2@h/d")

@@ -56,8 +56,8 @@ func (r record) takes(s setting) bool {
 		return false
 	case i >= 0:
 		return !r.Settings[i].Secret
-	case s.Variable:
-		return !s.Secret && r.Built != ""
+	case s.Variable: // it was not declared, so its value is unknown
+		return false
 	}
 	return slices.Contains(r.Flags, s.Name)
 }
@@ -111,7 +111,7 @@ func (r record) arguments(now record, fresh []string) []string {
 	return args
 }
 
-// environment is arguments for the variables. Those of the platform have their present values too.
+// environment is arguments for the variables. Those that were not declared have their present values too.
 func (r record) environment(now record, fresh []string) []string {
 	addresses, others := r.changes(now)
 	env := os.Environ()

@@ -147,7 +147,7 @@ func (v volume) checkNoneStored(values ...string) {
 
 // The settings of the first run of labels, and what its services accept then.
 const (
-	first   = "LABEL=old BROKER=a:9092 DB_PASSWORD=hunter2 OPAQUE=sesame2 HOSTNAME=pod-a "
+	first   = "LABEL=old BROKER=a:9092 DB_PASSWORD=hunter2 OPAQUE=sesame2 HOSTNAME=pod-a --env=LABEL --env=BROKER "
 	outside = "a:9092 hunter2 sesame2"
 )
 
@@ -173,10 +173,7 @@ func TestKeptSettings(t *testing.T) {
 			"", "LABEL=new --broker=b:9092", "b:9092 hunter2 sesame2",
 			"the new value of --broker\n", "run the same",
 		},
-		"a hidden credential": {
-			"", "LABEL=new OPAQUE=sesame3",
-			"a:9092 hunter2 sesame3", "only with --drain and the new value of OPAQUE:", "sesame",
-		},
+		"an undeclared credential": {"", "LABEL=new OPAQUE=sesame3", "a:9092 hunter2 sesame3", drains, "OPAQUE"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -229,8 +226,8 @@ func TestKeptProgramThatWaitsInBuild(t *testing.T) {
 	suite.System(t)
 	t.Parallel()
 	v := newVolume(t)
-	v.run(first+"CATALOG_HOST=c --crash --drain-timeout=1s", outside+" c", 3)
-	said := v.run(first+"CATALOG_HOST=d LABEL=new", outside+" d", 0)
+	v.run(first+"CATALOG_HOST=c --env=CATALOG_HOST --crash --drain-timeout=1s", outside+" c", 3)
+	said := v.run(first+"CATALOG_HOST=d --env=CATALOG_HOST LABEL=new", outside+" d", 0)
 	if !strings.Contains(said, "its Build has not returned within 1s") {
 		t.Errorf("the attempt with the recorded address should give up:\n%s", said)
 	}

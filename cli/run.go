@@ -378,7 +378,9 @@ func (s *story) event(e askback.Event) {
 		} else {
 			s.line("hint", "%s: %v", e.Connection, e.Err)
 		}
-	case askback.UnsavedState, askback.Undrained:
+	case askback.Undrained:
+		s.line("log", "%v: %v", e.Kind, e.Err)
+	case askback.UnsavedState:
 		s.warn("%v", e)
 	default:
 		s.line("transport", "%v", e)

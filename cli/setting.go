@@ -4,7 +4,6 @@ import (
 	"crypto/sha256"
 	"flag"
 	"fmt"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -19,7 +18,7 @@ type setting struct {
 	// since JSON would change a string that is not UTF-8.
 	Words    [][]byte `json:"words,omitempty"`
 	Variable bool     `json:"variable,omitempty"`
-	// Secret is set if the value looks like a secret. Its words are never stored.
+	// Secret is set if a password has found its way into the command line. Its words are never stored.
 	Secret bool `json:"secret,omitempty"`
 	// Fixed is set for what the topology is not built from, such as --dir. It never gets a new value.
 	Fixed bool `json:"fixed,omitempty"`
@@ -29,7 +28,8 @@ type setting struct {
 
 // newSetting classifies a setting by its name and its value.
 func newSetting(name, value string, words ...string) setting {
-	s := setting{Name: name, Secret: looksSecret(name, value), address: looksLikeAddress(name, value)}
+	s := setting{Name: name, address: looksLikeAddress(name, value)}
+	s.Secret = secret(name, value) || secretValue.MatchString(value)
 	for _, word := range words {
 		s.Words = append(s.Words, []byte(word))
 	}
@@ -84,18 +84,16 @@ func flagSetting(args []string, ours, own *flag.FlagSet) setting {
 	return s
 }
 
-// variableSettings returns the environment by name, without the variables of the platform.
-// Secrets names those that are secret whatever they look like.
-func variableSettings(secrets []string) []setting {
+// variableSettings returns the variables that --env NAME declares. No others are stored, since any may be a secret.
+func (l *line) variableSettings() []setting {
 	var all []setting
-	for _, word := range os.Environ() {
-		name, value, _ := strings.Cut(word, "=")
-		if platformVariable.MatchString(name) {
+	for i, name := range l.env.names {
+		if l.env.given[i] { // the command line has its value
 			continue
 		}
-		s := newSetting(name, value, word)
+		s := newSetting(name, l.env.values[i], name+"="+l.env.values[i])
 		s.Variable = true
-		s.Secret = s.Secret || slices.Contains(secrets, name)
+		s.Secret = s.Secret || slices.Contains(l.secretEnv, name)
 		all = append(all, s)
 	}
 	slices.SortStableFunc(all, func(a, b setting) int { return strings.Compare(a.Name, b.Name) })
@@ -114,22 +112,7 @@ func environmentDigest(settings []setting) string {
 	return fmt.Sprintf("%x", h.Sum(nil)[:4])
 }
 
-// platformVariable matches what Kubernetes, systemd, a shell or an image sets by itself, and what
-// tunes the runtime. These describe the place where a program runs now, so they are never recorded.
-var platformVariable = regexp.MustCompile(`^(` + strings.Join([]string{
-	`HOSTNAME|(MY_)?(POD|NODE|HOST)_(NAME|IP|UID)|KUBERNETES_.*`,
-	`.*_SERVICE_(HOST|PORT(_.*)?)|.*_PORT_\d+_(TCP|UDP|SCTP)(_.*)?`,
-	`INVOCATION_ID|JOURNAL_STREAM|NOTIFY_SOCKET|(SYSTEMD|WATCHDOG|MEMORY_PRESSURE)_.*|LISTEN_(PID|FDS|FDNAMES)`,
-	`PATH|HOME|USER|LOGNAME|SHELL|PWD|OLDPWD|SHLVL|_|TERM|TMPDIR|TEMP|TMP|(?i:SystemRoot)|(SSH|XDG|LD|SSL_CERT)_.*`,
-	`GO(GC|MEMLIMIT|MAXPROCS|TRACEBACK|COVERDIR|RACE)|ASKBACK_.*|`, // Windows has variables without a name
-}, "|") + `)$`)
-
 var (
-	// secretWord is stricter than secretName, which only advises: TOKENIZER is a setting that a replay needs.
-	secretWord = regexp.MustCompile(`(?i)passw|passphrase|(^|[-_.])(pass|pw|jaas|creds|authorization)$|` +
-		`(pwd|secrets?|token|credentials?|(api|access|private|signing|encryption|secret|hmac)[-_]?keys?)($|[-_.])`)
-	// quantity matches the end of a name such as TOKEN_LIMIT.
-	quantity = regexp.MustCompile(`(?i)[-_.](limit|count|size|length|rate|ttl|timeout|field|column)$`)
 	// secretValue matches a URL or DSN with credentials, a bearer token, and a private key.
 	secretValue = regexp.MustCompile(`(?i)://[^/\s]*@|^[^\s/:]+:\S+@|PRIVATE KEY-----|` +
 		`\bbearer \S+$|[?&]sig=|;\s*(account|sharedaccess)key=|` +
@@ -139,10 +122,6 @@ var (
 		`(^|[-_.]|PG)port)(e?s)?$`)
 	addressValue = regexp.MustCompile(`://|^[\w.\[\]:-]*[\w\]]:\d{2,5}($|,)|\bhost=`)
 )
-
-func looksSecret(name, value string) bool {
-	return secretWord.MatchString(name) && !quantity.MatchString(name) || secretValue.MatchString(value)
-}
 
 func looksLikeAddress(name, value string) bool {
 	return addressName.MatchString(name) || addressValue.MatchString(value)

@@ -36,7 +36,7 @@ changes is printed, before anything is uploaded. State that no step takes stays 
 With --resume, the topology of that name goes on from its log with this program, in the workers that it has. It is
 drained first, so any function may change; if it cannot be within 30 s, it goes on as it was and the submission is refused.
 A topology that has failed goes on without a drain, at the very tuple that failed. The plan must be the same. It keeps
-the secrets that are not given again, and a waiting topology its arguments. "askback upgrade" takes any plan.
+the secrets that are not given again, and without -- its arguments. "askback upgrade" takes any plan.
 
 Passwords and the like belong into --secret-file, and not into arguments, which all users who may describe the topology can
 read: they are sealed here with --secrets-key, and only supervisors can open them.

@@ -29,6 +29,8 @@ type Spec struct {
 	Edges     []Edge     `json:"edges"` // in the order in which the plan numbers their channels
 	// Warnings are those of the plan.
 	Warnings []string `json:"warnings,omitempty"`
+	// Refusal is that of the plan. Such a program may only resume a waiting topology, which then stays inactive.
+	Refusal string `json:"refusal,omitempty"`
 	// Changes is what becomes of the state that the program was asked about; see Launch.State. No record keeps it.
 	Changes savepoint.Changes `json:"changes,omitempty"`
 }

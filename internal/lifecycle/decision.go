@@ -47,9 +47,8 @@ type Decision struct {
 // ErrUnsaved is the class of a drain that is clean, but has left no savepoint for another plan.
 var ErrUnsaved = errors.New("the drain has left no savepoint")
 
-// Unchecked is what a user is told when another program goes on from a log that was not drained.
-const Unchecked = "this program emits what the log holds of the earlier one; if it differs for later tuples, " +
-	"a sink that has already written those fails the job, or keeps the earlier output if it stores no checksums"
+// Repeated is what a user is told when another program has passed its trial on a log that was not drained.
+const Repeated = "this program has repeated what the log holds of the earlier one, and sinks check the rest"
 
 // unsure is the reason of PutOff.
 func unsure(sink string) string {

@@ -27,6 +27,7 @@ type Config struct {
 	Creds, CA  string // files
 	Domain     string
 	Dir        string
+	DirGiven   bool
 	Keep       bool
 	TaskLog    string // file
 	Prefix     string
@@ -120,6 +121,9 @@ func (c *Config) Check() error {
 	}
 	if c.Server != "" && c.Dir != "" {
 		wrong("a server (%s) keeps its own store, so a directory (%s) cannot be given with it", natscheck.Redact(c.Server), c.Dir)
+	}
+	if c.DirGiven && c.Dir == "" {
+		wrong(`WithDir(""): name a directory, or leave the option out for a run that keeps no state`)
 	}
 	c.checkServer(wrong)
 	if c.Keep && c.Server == "" {

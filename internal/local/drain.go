@@ -16,8 +16,8 @@ import (
 // drains reports whether the strategy can drain.
 func (r *run) drains() bool { return r.strategy.Described().Snapshots }
 
-// draining reports whether the caller has asked for a drain.
-func (r *run) draining() bool { return routine.Ready(r.opt.Drain) }
+// draining reports whether the caller has asked for a drain, or the plan may do nothing else.
+func (r *run) draining() bool { return routine.Ready(r.opt.Drain) || r.unsafe != nil }
 
 // drain drains the topology for good.
 func (r *run) drain(ctx context.Context) error {

@@ -86,11 +86,10 @@ func (r *run) onNotice(level slog.Level, source, text string) {
 	r.tell(level, Event{Kind: Notice, Source: source, Err: notice})
 }
 
-// onRival warns of a run of the same name that the claim has missed.
-func (r *run) onRival(rival natschan.Claimant) {
-	const text = "process %d on host %s runs a job of this name too, and the two share their tuples and their log: " +
-		"stop both, check the output, and start only one"
-	r.onNotice(slog.LevelWarn, r.plan.Name, fmt.Sprintf(text, rival.PID, rival.Host))
+// rivalError ends a run whose claim has missed another run of the same name.
+func rivalError(topology string, rival natschan.Claimant) error {
+	return fmt.Errorf("askback: process %d on host %s runs topology %q too, and the two would share one log: "+
+		"stop that process, and start only one", rival.PID, rival.Host, topology)
 }
 
 // ErrWarning is the class of a Notice that warns, and does not just inform.

@@ -3,6 +3,8 @@ package local_test
 import (
 	"context"
 	"errors"
+	"fmt"
+	"io"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -392,5 +394,33 @@ func TestLostAreCounted(t *testing.T) {
 		if want := map[string]uint64{"bury": n / 10}[o.Operator]; o.Dead != want {
 			t.Errorf("%s buried %d, want %d", o.Operator, o.Dead, want)
 		}
+	}
+}
+
+// breaking reads the numbers below 10, and loses its connection once on the way.
+type breaking struct {
+	upTo
+	broken *atomic.Bool
+}
+
+func (b breaking) New() stream.Reader[int64] { return &b }
+
+func (b *breaking) Next(ctx context.Context, out func(int64)) error {
+	if b.next == 3 && !b.broken.Swap(true) {
+		return fmt.Errorf("read the feed: %w", io.EOF)
+	}
+	return b.upTo.Next(ctx, out)
+}
+
+func TestWrappedEOFIsNotTheEnd(t *testing.T) {
+	top := stream.New("feed")
+	numbers := stream.From(top, "in", breaking{upTo{n: 10, last: true}, new(atomic.Bool)})
+	var last atomic.Int64
+	stream.ForEach(numbers, "out", func(_ context.Context, n int64) error {
+		last.Store(n)
+		return nil
+	})
+	if _, err := askback.Run(t.Context(), top); err != nil || last.Load() != 9 {
+		t.Errorf("the job has ended after number %d: %v", last.Load(), err)
 	}
 }

@@ -1,6 +1,7 @@
 package local
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -51,27 +52,19 @@ func (r *run) checkLostAgain() error {
 	return nil
 }
 
-// ifLost applies the default. It returns "" for a run that only warns: programs of release 0.2 may begin
-// anew beside a directory of backups, as a daily batch does, and must not be refused.
-func (c *Config) ifLost() string {
-	if c.IfLost == "" && c.Schedule != nil && c.Keeps() && savepoint.Remote(c.Schedule.Dir) {
-		return LostRefuse
-	}
-	return c.IfLost
-}
+// ifLost applies the default.
+func (c *Config) ifLost() string { return cmp.Or(c.IfLost, LostRefuse) }
 
 // lostWords has the meaning of each value of Config.IfLost.
 var lostWords = map[string]lifecycle.IfLost{LostRefuse: lifecycle.LostRefuse, LostResume: lifecycle.LostResume}
 
 // beginFromFile begins a job without a log from the savepoint that the user has named.
 func (r *run) beginFromFile(ctx context.Context, files []savepoint.File) error {
-	if len(files) > 0 && r.schedule().TakenAt(files[len(files)-1]).After(r.file.Created) {
-		text := fmt.Sprintf("backup %s is newer than savepoint %s", files[len(files)-1], r.opt.From)
-		if r.opt.ifLost() == LostResume { // either flag may be left over
-			return fmt.Errorf("askback: topology %q has no log, and %s: leave out --from (WithSavepoint) to resume "+
-				"from the backup, or give --if-lost refuse (WithIfLost) to begin from the savepoint", r.plan.Name, text)
-		}
-		r.onNotice(slog.LevelWarn, "state", text+", which the job begins from")
+	newer := len(files) > 0 && r.schedule().TakenAt(files[len(files)-1]).After(r.file.Created)
+	if newer && r.opt.ifLost() != LostEmpty { // the flag may be left over from the job's first start
+		return fmt.Errorf("askback: topology %q has no log, and backup %s is newer than savepoint %s: give --if-lost "+
+			"resume (WithIfLost) without --from (WithSavepoint) to resume from the backup, or --if-lost empty "+
+			"to begin from the savepoint", r.plan.Name, files[len(files)-1], r.opt.From)
 	}
 	return r.moveFromFile(ctx, natslog.Life{From: r.file.ID}, nil)
 }
@@ -83,23 +76,12 @@ func (r *run) lostRefusal(files []savepoint.File) error {
 		r.plan.Name, numeral.Plural(len(files), "backup"), files[len(files)-1])
 }
 
-// warnOfBackups tells the user if a job that starts empty has some.
-func (r *run) warnOfBackups(files []savepoint.File) {
-	if len(files) == 0 {
-		return
-	}
-	r.backups.warned = true
-	r.onNotice(slog.LevelWarn, "state", "the job starts empty, though it has backups: to restore one, stop the job, "+
-		"and start it with --from FILE (WithSavepoint) and a new --dir or name; "+
-		"--if-lost refuse (WithIfLost) prevents such a start; "+savepoint.OthersText(files))
-}
-
 // listWithin ends the wait for a store that hangs before Kubernetes would kill a pod that is to stop.
 const listWithin = 20 * time.Second
 
 // findBackups lists them. A place that cannot be listed may have some, so that is an error if they would count.
 func (r *run) findBackups(ctx context.Context) ([]savepoint.File, error) {
-	if r.opt.Schedule == nil {
+	if r.opt.Schedule == nil || r.opt.ifLost() == LostEmpty && sourceOf(r.opt.Choices) == "" {
 		return nil, nil
 	}
 	within, cancel := context.WithTimeout(ctx, listWithin)
@@ -109,11 +91,9 @@ func (r *run) findBackups(ctx context.Context) ([]savepoint.File, error) {
 		err = fmt.Errorf("%s was not listed within %v: %v", r.opt.Schedule.Dir, listWithin, err)
 	}
 	switch word := r.opt.ifLost(); {
-	case err != nil && (word == LostResume || word == LostRefuse && r.file == nil):
+	case err != nil && word != LostEmpty:
 		return nil, fmt.Errorf("askback: topology %q has no log, and cannot tell whether it has backups: %w\n"+
 			"remove the cause and start again, or begin afresh with --if-lost empty (askback.WithIfLost)", r.plan.Name, err)
-	case err != nil:
-		r.onNotice(slog.LevelWarn, "state", "the job has no log, and starts though it cannot tell whether it has backups: "+err.Error())
 	case len(files) == 0 && r.file == nil && word == LostResume:
 		r.onNotice(slog.LevelInfo, "state", fmt.Sprintf("there is no log, and no backup in %s: the job starts as a new one", r.opt.Schedule.Dir))
 	}
@@ -125,7 +105,7 @@ func (r *run) findBackups(ctx context.Context) ([]savepoint.File, error) {
 func (r *run) resumeLost(ctx context.Context, files []savepoint.File) (err error) {
 	if r.file, err = r.schedule().Newest(ctx, files); err != nil {
 		return fmt.Errorf("askback: topology %q has no log, and cannot resume from its newest backup: %w\n"+
-			"remove the cause, or choose a backup with --from FILE and --if-lost refuse", r.plan.Name, err)
+			"remove the cause, or choose a backup with --from FILE and --if-lost empty", r.plan.Name, err)
 	}
 	r.opt.From = files[len(files)-1]
 	r.onNotice(slog.LevelWarn, "state", fmt.Sprintf("the job has no log, and resumes from its newest backup, %s", r.opt.From))

@@ -189,14 +189,3 @@ func (r *run) deleteStores(ctx context.Context, ids []string) (err error) {
 	}
 	return err
 }
-
-// deleteLog deletes the topology's log, if it has one, with its stores.
-func (r *run) deleteLog(ctx context.Context) error {
-	found, err := natslog.Open(ctx, r.nats.Control(), natslog.Options{Domain: r.opt.Domain, Prefix: r.opt.Prefix, Topology: r.plan.Name, Attach: true})
-	if err == nil { // else there is none, or DeleteIn tells what is wrong
-		if err := r.deleteStores(ctx, found.Life().Stores); err != nil {
-			return err
-		}
-	}
-	return natslog.DeleteIn(ctx, r.nats.Control(), r.opt.Domain, r.opt.Prefix, r.plan.Name)
-}

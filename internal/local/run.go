@@ -1,6 +1,7 @@
 package local
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -83,7 +84,7 @@ func (r *run) attempt(ctx context.Context, t topology.Topology) (*Report, error)
 	r.deploy = deployOf(r.plan, steps, r.opt.Version)
 	r.demand = demand.Of(r.plan, steps)
 	r.isCache = task.IsCache(r.plan)
-	if err := errors.Join(r.plan.Refusal(), r.checkSchedule(), r.checkLostAgain(), r.checkFile(ctx)); err != nil {
+	if err := errors.Join(r.checkRefusal(), r.checkSchedule(), r.checkLostAgain(), r.checkFile(ctx)); err != nil {
 		return nil, err
 	}
 	if err := r.open(ctx); err != nil {
@@ -94,7 +95,7 @@ func (r *run) attempt(ctx context.Context, t topology.Topology) (*Report, error)
 	}
 	err = r.run(ctx)
 	r.refills = r.mayRefill(err)
-	err = r.outcome(ctx, err)
+	err = cmp.Or(r.outcome(ctx, err), r.refusalAfterDrain())
 	report := r.report()
 	if r.scrub != nil {
 		return report, r.endScrub(ctx, err)
@@ -135,6 +136,7 @@ type run struct {
 	opt      *Config
 	zap      *zap.Logger // for the runtime, onto opt.Log
 	deploy   uint64      // see deployOf
+	unsafe   error       // the refusal of the plan; see refusal.go
 
 	server    *embed.Server
 	nats      *natschan.Transport
@@ -230,7 +232,6 @@ func (r *run) open(ctx context.Context) (err error) {
 		if r.claim, err = natschan.NewClaim(dial); err != nil {
 			return err
 		}
-		r.claim.Watch(r.onRival)
 	}
 	r.lent = &localrun.Run{
 		Conn: r.nats.Control(), Prefix: r.opt.Prefix, Domain: r.opt.Domain, Notice: r.onNotice,
@@ -249,7 +250,7 @@ func (r *run) open(ctx context.Context) (err error) {
 		opt.SyncInterval, opt.OnMetadata = syncInterval, r.server.UpdateInventory
 	}
 	if r.shared() {
-		if err := r.deleteLog(ctx); err != nil {
+		if err := r.deleteLeftover(ctx); err != nil {
 			return err
 		}
 	}
@@ -258,6 +259,9 @@ func (r *run) open(ctx context.Context) (err error) {
 		r.log = log
 		r.findRoom(ctx)
 		err = r.noteDamage(ctx)
+	}
+	if err == nil {
+		err = r.log.Note(ctx, func(life *natslog.Life) { life.Temporary = r.shared() })
 	}
 	if err == nil {
 		err = r.auditAtStart(ctx)
@@ -292,10 +296,6 @@ func (r *run) open(ctx context.Context) (err error) {
 	return err
 }
 
-// shared reports whether the run must leave nothing behind, and must not find anything left, on a server that
-// others use.
-func (r *run) shared() bool { return r.server == nil && !r.opt.Keep && r.strategy.Log != nil }
-
 // syncInterval is how often the embedded server syncs its store under process durability. It bounds what the log
 // keeps for the case of a power cut.
 const syncInterval = 5 * time.Second
@@ -309,7 +309,7 @@ func (r *run) close() error {
 	if r.nats != nil {
 		if r.shared() && r.log != nil {
 			ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
-			errs = append(errs, r.deleteLog(ctx))
+			errs = append(errs, r.deleteLog(ctx, r.log))
 			cancel()
 		}
 		if r.transport != nil {
@@ -353,6 +353,9 @@ func (r *run) run(ctx context.Context) error {
 	}
 	leading, fail := context.WithCancelCause(ctx) // the tasks outlive it, for a rescue
 	defer fail(nil)
+	if r.claim != nil {
+		r.claim.Watch(func(rival natschan.Claimant) { stop(rivalError(r.plan.Name, rival)) })
+	}
 	running := make([]atomic.Int32, len(r.tasks))
 	start := func(n int) {
 		running[n].Add(1)

@@ -17,7 +17,6 @@ import (
 // backups is what a run knows of the files of its schedule.
 type backups struct {
 	history string                    // see savepoint.Manifest
-	warned  bool                      // of those of other histories
 	last    atomic.Pointer[time.Time] // when the newest was taken, or else a moment before; nil: there is no schedule
 }
 
@@ -104,7 +103,7 @@ func (r *run) backUp(ctx context.Context) {
 			r.backups.last.Store(new(s.TakenAt(t.File)))
 			r.tell(slog.LevelInfo, Event{Kind: Saved, Source: "state", Err: errors.New(string(t.File))})
 		}
-		if t.Others != nil && !r.backups.warned {
+		if t.Others != nil {
 			r.onNotice(slog.LevelInfo, "state", savepoint.OthersText(t.Others))
 		}
 		if t.Stuck != nil {
@@ -118,10 +117,9 @@ func (r *run) backUp(ctx context.Context) {
 	} else if !last.IsZero() && last.Before(r.backup().At) { // a job that has resumed has only that one
 		r.backups.last.Store(new(last))
 	}
-	if r.opt.ifLost() != "" { // until this history has a backup, a lost log would go back to the one before
-		last = own
-	}
-	if r.opt.ifLost() != "" && last.Before(r.log.Life().Moved) { // an earlier program's may not fit this one
+	// A lost log must not go back to a backup of an earlier history, or to one that may not fit this program.
+	last = own
+	if last.Before(r.log.Life().Moved) {
 		last = time.Time{}
 	}
 	if retry.Sleep(ctx, time.Until(last.Add(s.Every))) != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/savepoint/natsstore"
+	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/task"
 )
 
@@ -40,9 +41,11 @@ func (r *run) choose(ctx context.Context) error {
 	}
 	start := lifecycle.Decide(f.has, f.wants)
 	r.opt.Log.Debug("the start is decided", "reason", start.Why)
+	if r.unsafe != nil && !r.mayDrainRefused(start) {
+		return r.unsafe
+	}
 	switch start.From {
 	case lifecycle.FromNothing:
-		r.warnOfBackups(f.backups)
 		return r.beginEmpty(ctx)
 	case lifecycle.FromFile:
 		if f.source != "" {
@@ -78,6 +81,9 @@ func (r *run) gather(ctx context.Context) (*facts, error) {
 	}
 	f := &facts{wants: lifecycle.Wanted{Imports: r.drains(), File: r.file != nil, IfLost: lostWords[r.opt.ifLost()]}}
 	f.has.Cache, f.wants.Cache, f.wants.Failed = life.Cache, r.isCache, r.unreplayed != nil
+	if len(logged) == 0 && life.ProvesEntries() {
+		r.audited = cmp.Or(r.audited, "the log has lost all of its entries")
+	}
 	f.has.Damaged = life.Damage != "" || r.audited != ""
 	f.has.Log = len(logged) > 0 || life.Instance != "" || f.has.Damaged
 	switch {
@@ -148,6 +154,11 @@ func (r *run) moveFromParting(ctx context.Context, f *facts, why lifecycle.Reaso
 	life := r.log.Life()
 	if err := f.changes.Err(); err != nil {
 		return Classify(r.refused("that the earlier program has left", err, life.Spent), ErrOtherPlan)
+	}
+	if why != lifecycle.Damaged && rules.OfFormat(r.log.Label().Format).StoresNoMeaning() {
+		return Classify(fmt.Errorf("askback: release 0.2 or earlier has written the state of topology %q, and has "+
+			"stored nothing to compare a changed program with: build the unchanged program with this release, "+
+			"let it read some input, stop it, and then start this one", r.plan.Name), ErrOtherPlan)
 	}
 	from := "the earlier program"
 	if why == lifecycle.Damaged {

@@ -116,7 +116,7 @@ func (r *run) takeOver(ctx context.Context, d lifecycle.Decision) error {
 		r.tidy(ctx)
 	}
 	if !r.takenOver {
-		r.warnUndrained()
+		r.tellUndrained()
 		r.takenOver = true
 	} else if d.Do != lifecycle.Upgrade {
 		return nil
@@ -139,15 +139,15 @@ func (r *run) takeOver(ctx context.Context, d lifecycle.Decision) error {
 	return nil
 }
 
-// warnUndrained tells the user if another program has left the log without a drain. Of an earlier release that
+// tellUndrained tells the user if another program has left the log without a drain. Of an earlier release that
 // shows only if the tasks had work to repeat.
-func (r *run) warnUndrained() {
+func (r *run) tellUndrained() {
 	drained := r.stopped.Drained
 	if r.found.Format < natslog.NotesStops {
 		drained = r.all(func(i *executor.Info) bool { return i.Counters.Consumed == 0 })
 	}
 	if r.doubt().Certain && !drained {
-		r.tell(slog.LevelWarn, Event{Kind: Undrained, Source: "log", Err: errors.New(lifecycle.Unchecked)})
+		r.tell(slog.LevelInfo, Event{Kind: Undrained, Source: "log", Err: errors.New(lifecycle.Repeated)})
 	}
 }
 

@@ -63,7 +63,11 @@ func readDir(dir string) (stamp string, err error) {
 	case err != nil:
 		return "", fmt.Errorf("read the format of directory %s: %w", dir, err)
 	}
-	return strings.TrimSpace(string(text)), CheckStamp("directory "+dir, string(text))
+	err = CheckStamp("directory "+dir, string(text))
+	if err != nil && !errors.As(err, new(*NewerError)) { // the log has a stamp of its own
+		err = fmt.Errorf("%w; or delete %s, which the next start writes again", err, filepath.Join(dir, Key))
+	}
+	return strings.TrimSpace(string(text)), err
 }
 
 // HasStamp reports whether a directory has a stamp that this program accepts.

@@ -139,7 +139,7 @@ func (d *snapshots) freezeKeyed(full bool, own []byte) bool {
 	if d.files == nil && d.fileEnv != nil && (*keyed.Store)(d.store).Weigh() >= d.cfg.LargeState {
 		d.toFiles()
 	}
-	ahead := d.source.logsAhead()
+	ahead := d.cfg.Task.Operator.LogAhead
 	if d.files != nil && d.store.Used() {
 		return d.files.Freeze(full || d.wantsFullManifest())
 	}

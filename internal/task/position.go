@@ -35,7 +35,7 @@ func (l *lastOwn) buffer() []byte {
 // inDeltas reports whether increments hold deltas of own. A spout that logs ahead has an increment for every few
 // records, so even a small own would be most of it.
 func (d *snapshots) inDeltas(own []byte) bool {
-	return d.large(own) || d.source.logsAhead()
+	return d.large(own) || d.cfg.Task.Operator.LogAhead
 }
 
 // large reports whether own is so large that its changes decide when a snapshot is full.

@@ -52,6 +52,7 @@ restoreFrom: ""
 # How long a drain may take. The pod's grace period is 30 s longer.
 drainSeconds: 60
 # Keep a copy of the program and its settings on the volume, so that a new image or environment can follow a kill.
+# Of the environment it keeps only the entries of env with a plain value, and those that args name by --env NAME.
 keepProgram: true
 # How long a job that has failed stays up, not Ready, with its web UI and metrics. Then it exits, and is restarted.
 stayUpSeconds: 0

@@ -46,6 +46,8 @@ type Life struct {
 	Stuck bool `json:"stuck,omitempty"`
 	// Cache is set if each program that has written the log had only state that it can get again; see task.IsCache.
 	Cache bool `json:"cache,omitempty"`
+	// Temporary is set if the last run did not keep its log, so the next one may delete it.
+	Temporary bool `json:"temporary,omitempty"`
 	// Restored is set if the state has ever begun from a restore.
 	Restored bool `json:"restored,omitempty"`
 	// Stores has the ID of each store that may exist. It is noted before the store is made.
@@ -54,6 +56,12 @@ type Life struct {
 	Stop Stop `json:"stop,omitzero"`
 	// Damage is what the entries have lost; "": nothing. No task may be restored from them then.
 	Damage string `json:"damage,omitempty"`
+}
+
+// ProvesEntries reports whether the log must have entries: its tasks have had state, and no savepoint is noted from
+// which they would begin.
+func (l Life) ProvesEntries() bool {
+	return l.Start == nil && (l.Point != nil && l.Point.ID != "" || l.Stop.Parting != "")
 }
 
 // A Start is a savepoint.Start, with the ID of its store; "": savepoint.Empty.

@@ -123,9 +123,6 @@ type evidence struct {
 	pending bool           // the log is a Successor that has not succeeded
 }
 
-// listedHoles is the most purged entries with which the server is asked for its losses, since it lists those too.
-const listedHoles = 1 << 20
-
 // gather asks for the evidence.
 func (l *Log) gather(ctx context.Context) (evidence, error) {
 	info, err := l.describe(ctx, "")
@@ -137,7 +134,7 @@ func (l *Log) gather(ctx context.Context) (evidence, error) {
 	if err != nil || found.noted.Instance != l.instance {
 		found.noted = auditNote{Instance: l.instance, Dropped: found.noted.Dropped}
 	}
-	if info.State.NumDeleted > listedHoles {
+	if !l.api().ListsHoles(info.State) {
 		return found, nil
 	}
 	ctx, cancel := l.limit(ctx)

@@ -106,10 +106,10 @@ func (c *Client) describeResumed(ctx context.Context, s *Submission) error {
 	return s.describe(ctx, cluster.Launch{})
 }
 
-// keepArguments gives the rebuilt program of a waiting job the arguments that the job has, unless it is given others.
+// keepArguments gives the program that resumes a job the arguments that the job has, unless it is given others.
 // Without them its flags would have their defaults, and the output would change.
 func (s *Submission) keepArguments(r *cluster.Record) {
-	if r.Status != cluster.Waiting || len(s.Args) > 0 || len(r.Args) == 0 {
+	if s.Args != nil || len(r.Args) == 0 {
 		return
 	}
 	s.Args = r.Args

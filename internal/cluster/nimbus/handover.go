@@ -21,7 +21,7 @@ import (
 
 // listSteps answers with the steps of a topology, as its tasks describe them.
 func (t *term) listSteps(ctx context.Context, _ sender, q *cluster.NameRequest, r reply) error {
-	if err := t.Inspect(ctx, q.Name); err != nil {
+	if err := t.Inspect(ctx, q.Name, ""); err != nil {
 		return err
 	}
 	workers, err := t.Exporters(q.Name)

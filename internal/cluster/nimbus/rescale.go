@@ -16,7 +16,7 @@ func (t *term) rescale(ctx context.Context, who sender, q *cluster.RebalanceRequ
 		r.send(record, err)
 		return nil
 	}
-	if err := t.Inspect(ctx, q.Name); err != nil {
+	if err := t.Inspect(ctx, q.Name, ""); err != nil {
 		return err
 	}
 	of := t.Core.Record(q.Name)

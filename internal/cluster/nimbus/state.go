@@ -9,7 +9,7 @@ import (
 
 // state passes a question about state on to the worker of its task.
 func (t *term) state(ctx context.Context, who sender, q *cluster.StateRequest, r reply) error {
-	if err := t.Inspect(ctx, q.Name); err != nil {
+	if err := t.Inspect(ctx, q.Name, q.Task.Operator); err != nil {
 		return err
 	}
 	if err := t.Unreadable(q.Name, q.Task); err != nil {

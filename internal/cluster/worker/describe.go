@@ -49,6 +49,9 @@ func SpecOf(plan *topology.Plan, s *strategies.Implementation) *cluster.Spec {
 		spec.Versions = append(spec.Versions, cluster.Version{Format: format, Plan: plan.VersionUnder(int(rules.OfFormat(format)))})
 	}
 	spec.Warnings = plan.Warnings()
+	if err := plan.Refusal(); err != nil {
+		spec.Refusal = err.Error()
+	}
 	channels := uint32(0)
 	for _, o := range plan.Operators {
 		described := cluster.Operator{

@@ -186,6 +186,9 @@ func (s *stream) judge(always bool) string {
 	if s.is.Last < last {
 		return fmt.Sprintf("%s ends with message %d, and had %d", s.folder.messages(), s.is.Last, last)
 	}
+	if s.is.Last == 0 && s.life().ProvesEntries() {
+		return s.folder.messages() + " has lost all of its messages"
+	}
 	if s.hole != 0 && (s.kind == Journal && len(s.broken) == 0 || s.kind != Log && s.hole <= last) {
 		return fmt.Sprintf("%s lacks message %d", s.folder.messages(), s.hole)
 	}
@@ -242,6 +245,13 @@ func (s *stream) missingSavepoints(dir string, names []string) []*stream {
 		}
 	}
 	return missing
+}
+
+// belongsTo reports whether s, a savepoint, is of the job that has this log.
+func (s *stream) belongsTo(log *stream) bool {
+	prefix, rest, _ := strings.Cut(s.folder.name(), "~")
+	topology, _, _ := strings.Cut(rest, "~")
+	return log.folder.name() == natslog.StreamName(prefix, topology)
 }
 
 func (s *stream) life() natslog.Life { return natslog.LifeOf(s.settings.Metadata) }

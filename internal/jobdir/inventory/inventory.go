@@ -141,6 +141,10 @@ func findingsOf(dir string, streams []*stream) (Findings, error) {
 			return found, Refusal(s.damage, "put that file back from a copy of the directory, "+
 				"or start --from a savepoint in a new directory")
 		}
+		if s.kind == Savepoint && !slices.ContainsFunc(streams, s.belongsTo) {
+			return found, Refusal(string(s.folder)+" is a savepoint of a job whose log is missing",
+				"put the log back from a copy of the directory, or start --from a savepoint in a new directory")
+		}
 		if s.kind == Log {
 			found.Logs[s.folder.name()] = s.markedLife()
 		}

@@ -53,7 +53,7 @@ func TestLostDirectory(t *testing.T) {
 	must.Do(t, b.start(2, 8, askback.LostRefuse))
 	b.lose()
 	for range 2 { // a refused start leaves no log
-		b.refuses(b.start(3, 8, askback.LostRefuse), b.files()[1], "--if-lost resume", "--if-lost empty")
+		b.refuses(b.start(3, 8, ""), b.files()[1], "--if-lost resume", "--if-lost empty")
 	}
 	must.Do(t, b.start(3, 8, askback.LostResume))
 	b.want(eight("s%d 3")...)
@@ -78,13 +78,15 @@ func TestLostDirectoryWithDamagedBackup(t *testing.T) {
 	b.lose()
 	files := b.files()
 	must.Do(t, os.Truncate(files[1], must.Get(os.Stat(files[1])).Size()-1))
-	b.refuses(b.start(2, 8, askback.LostResume), "damaged", "the backup before it is "+files[0], "--from FILE and --if-lost refuse")
-	must.Do(t, b.start(2, 8, askback.LostRefuse, askback.WithSavepoint(files[0])))
+	b.refuses(b.start(2, 8, askback.LostResume), "damaged", "the backup before it is "+files[0], "--from FILE and --if-lost empty")
+	must.Do(t, b.start(2, 8, askback.LostEmpty, askback.WithSavepoint(files[0])))
 	if last := b.lines[len(b.lines)-1]; last != "s7 2" {
 		t.Errorf("the output ends with %q", last)
 	}
 	b.lose() // and --from is left over
-	b.refuses(b.start(3, 8, askback.LostResume, askback.WithSavepoint(files[0])), "is newer than savepoint", "leave out --from")
+	for _, what := range []askback.IfLost{"", askback.LostResume} {
+		b.refuses(b.start(3, 8, what, askback.WithSavepoint(files[0])), "is newer than savepoint", "without --from")
+	}
 }
 
 // A flag that was left in the arguments must not drop what the step has gathered since.

@@ -189,6 +189,7 @@ func (c *Claim) Watch(tell func(rival Claimant)) {
 				return
 			case rival := <-rivals:
 				rivals = nil
+				_ = c.nc.Publish(c.subject, c.message()) // the rival must learn of this run before it ends
 				tell(rival)
 			case <-time.After(pause):
 			}

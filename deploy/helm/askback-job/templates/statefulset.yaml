@@ -47,6 +47,11 @@ spec:
             - --exit-zero-on-drain
             {{- if .Values.keepProgram }}
             - --keep-program
+            {{- range .Values.env }}
+            {{- if and (hasKey . "value") (regexMatch "^[A-Za-z_][A-Za-z0-9_]*$" .name) (not (hasPrefix "ASKBACK_" .name)) (not (contains "$(" (toString .value))) }}
+            - --env={{ .name }}
+            {{- end }}
+            {{- end }}
             {{- end }}
             {{- if .Values.stayUpSeconds }}
             - --stay-up={{ int .Values.stayUpSeconds }}s

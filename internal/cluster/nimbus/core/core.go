@@ -150,7 +150,7 @@ func (c *Core) Stored(now time.Time, w *Write, revision uint64) {
 	if h := w.Record.Handover; h != nil && h.ID != t.attempt.id {
 		t.machine, t.attempt = lifecycle.Machine{}, attempt{id: h.ID}
 	}
-	if t.record != nil && t.record.Status == cluster.Failed && w.Record.Status == cluster.Active {
+	if t.record != nil && t.record.Status == cluster.Failed && w.Record.Status != cluster.Failed {
 		t.clearStartFailures()
 	}
 	if t.record == nil || t.record.Move != w.Record.Move {

@@ -62,7 +62,7 @@ func (t *topology) switchTo(now time.Time, p *cluster.Deploy, s lifecycle.State)
 	if h := r.Handover; h != nil && h.Step == cluster.Resuming && h.Next.Nonce == p.Nonce {
 		next.Parallel, next.Rescaled, next.Previous = h.Next.Parallel, h.Next.Rescaled, previous(r)
 	}
-	if next.Status == cluster.Failed {
+	if next.Status == cluster.Failed || next.Spec.Refusal != "" {
 		become(next, cluster.Active, at)
 	}
 	text := fmt.Sprintf("goes on with program %.12s", p.Artefact.SHA256)
@@ -109,7 +109,7 @@ func (t *topology) performDrain(now time.Time, d lifecycle.Decision) *Write {
 		next.Reason = shorten(fmt.Sprintf("program %.12s was refused, since the topology was not drained within %v: %s", r.Drain.Next.Artefact.SHA256, duration(d.After), d.Why))
 		return t.write(next, cluster.Event{At: wall(now), Kind: cluster.Refused, Text: next.Reason})
 	case lifecycle.Pass:
-		text = "the log was not drained: " + lifecycle.Unchecked
+		text = "the log was not drained: " + lifecycle.Repeated
 	case lifecycle.PutOff:
 		text = d.Why + ", then submit it with --resume"
 	case lifecycle.Upgrade:

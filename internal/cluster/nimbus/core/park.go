@@ -2,6 +2,7 @@ package core
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
@@ -95,15 +96,20 @@ func mute(t *status.Task) bool {
 }
 
 // Inspect must be called before tasks are asked about their state. It returns the write that parks
-// those which could not answer, or nil.
-func (c *Core) Inspect(now time.Time, name string) *Write {
+// those which could not answer, or nil. A read names the one operator that it asks, and never interrupts a call. An
+// upgrade or a rescale names none, since it must describe them all.
+func (c *Core) Inspect(now time.Time, name, only string) *Write {
 	t := c.topologies[name]
 	if t == nil {
 		return nil
 	}
 	t.inquiry.asked = now
+	silent := slices.Concat(t.suspects(), t.operators(func(its *status.Task) bool {
+		return mute(its) && (only == "" || its.State == status.Failed || its.Problem.Kind != health.Call)
+	}))
+	silent = slices.DeleteFunc(silent, func(operator string) bool { return only != "" && operator != only })
 	next := t.withoutPoint().change()
-	next.Parked = next.Parked.With(t.suspects()...).With(t.operators(mute)...)
+	next.Parked = next.Parked.With(silent...)
 	if next.Parked == t.record.Parked || idle(next) != nil || t.unparkable() != "" {
 		return nil
 	}

@@ -38,13 +38,13 @@ func TestFailureWithinUpgrade(t *testing.T) {
 
 func TestInspectionEnds(t *testing.T) {
 	h := newHanding(t, program("a", 1), "a")
-	if h.core.Inspect(h.now, "job") != nil {
+	if h.core.Inspect(h.now, "job", "") != nil {
 		t.Fatal("a question parks a healthy topology")
 	}
 	h.afflict(status.Restarting)
 	h.pass(time.Second)
 	for range 3 {
-		h.write(h.core.Inspect(h.now, "job"))
+		h.write(h.core.Inspect(h.now, "job", ""))
 		if h.pass(8 * time.Second); h.record().Parked != "count" {
 			t.Fatal("it is not parked while a user asks")
 		}
@@ -53,7 +53,7 @@ func TestInspectionEnds(t *testing.T) {
 		t.Error("it stays parked")
 	}
 	for range 13 {
-		h.write(h.core.Inspect(h.now, "job"))
+		h.write(h.core.Inspect(h.now, "job", ""))
 		h.fault = nil
 		h.pass(5 * time.Second)
 	}
@@ -96,5 +96,23 @@ func TestFailedJobIsUpgraded(t *testing.T) {
 	h.must(h.upgrade(program("b", 2)))
 	if h.ends(""); h.record().Status != cluster.Active {
 		t.Errorf("it is %s", h.record().Status)
+	}
+}
+
+func TestReadParksOnlyWhatItAsks(t *testing.T) {
+	h := newHanding(t, program("a", 1), "a")
+	h.afflict(status.Restarting)
+	h.pass(time.Second)
+	if h.core.Inspect(h.now, "job", "lines") != nil || h.core.Inspect(h.now, "job", "count") == nil {
+		t.Error("a read must park the failing operator that it asks, and no other")
+	}
+	h.fault = func(_ *cluster.Record, b *cluster.Heartbeat) {
+		for i := range b.Tasks {
+			b.Tasks[i].Problem = &health.Problem{Kind: health.Call}
+		}
+	}
+	h.pass(time.Second)
+	if h.core.Inspect(h.now, "job", "count") != nil || h.core.Inspect(h.now, "job", "") == nil {
+		t.Error("only an upgrade may interrupt a long call")
 	}
 }

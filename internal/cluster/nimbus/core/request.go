@@ -124,9 +124,12 @@ func (c *Core) Activate(now time.Time, name string, active bool) (*Write, *clust
 	if !slices.Contains(from, t.record.Status) {
 		return nil, nil, cluster.CodeConflict.Errorf("%s: it cannot become %s", statusSince(t.record), to)
 	}
+	if t.record.Status == cluster.Inactive && t.record.Spec.Refusal != "" {
+		return nil, nil, cluster.CodeConflict.Errorf("%s stays inactive: %s", name, refusalReason(t.record))
+	}
 	next := t.change()
 	become(next, to, wall(now))
-	return t.write(next, cluster.Event{At: next.Since, Kind: cluster.StatusChanged, Text: string(to)}), next, nil
+	return t.write(next, cluster.Event{At: next.Since, Kind: cluster.StatusChanged, Text: string(next.Status)}), next, nil
 }
 
 // become makes a record active or inactive. If it had failed, its workers restore the tasks that have.
@@ -135,7 +138,15 @@ func become(r *cluster.Record, to cluster.Status, at time.Time) {
 		r.Revivals++
 	}
 	r.Status, r.Since, r.Reason, r.Failure, r.Stopped = to, at, "", nil, false
+	if r.Spec.Refusal != "" {
+		r.Status, r.Reason = cluster.Inactive, refusalReason(r)
+	}
 	unpark(r)
+}
+
+// refusalReason says why a topology whose plan is refused reads no input.
+func refusalReason(r *cluster.Record) string {
+	return shorten(r.Spec.Refusal) + `; give the corrected program to "askback upgrade", and activate it`
 }
 
 // Rebalance decides how a topology is placed afresh.

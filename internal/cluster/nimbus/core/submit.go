@@ -31,6 +31,9 @@ func (c *Core) Admit(q *cluster.SubmitRequest) (s *Submission, first bool, r *cl
 		return nil, false, nil, err
 	}
 	name := q.Spec.Name
+	if q.Spec.Refusal != "" && !q.Resume {
+		return nil, false, nil, cluster.CodeBadRequest.Errorf("%s", q.Spec.Refusal)
+	}
 	if t := c.topologies[name]; t != nil {
 		if answered(t.record, q.Nonce) {
 			return nil, false, t.record, nil

@@ -171,6 +171,9 @@ func (c *Core) changeable(t *topology, q *cluster.SubmitRequest) (moves bool, er
 	if err := cmp.Or(c.checkStopped(t), idle(r)); err != nil {
 		return false, err
 	}
+	if q.Spec.Refusal != "" && !r.Waits() {
+		return false, cluster.CodeBadRequest.Errorf("%s", q.Spec.Refusal)
+	}
 	if q.Choices.Restore {
 		return true, restorable(r, &q.Spec)
 	}

@@ -62,12 +62,12 @@ func TestJobsOfEveryStateWait(t *testing.T) {
 		"parked": {func(h *handing) {
 			h.afflict(status.Restarting)
 			h.pass(time.Second)
-			h.write(h.core.Inspect(h.now, "job"))
+			h.write(h.core.Inspect(h.now, "job", ""))
 		}, cluster.Active},
 		"failed and parked": {func(h *handing) {
 			h.afflict(status.Failed)
 			h.pass(time.Second)
-			h.write(h.core.Inspect(h.now, "job"))
+			h.write(h.core.Inspect(h.now, "job", ""))
 		}, cluster.Active},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -224,4 +224,33 @@ func TestResumeWaitsForTheOldWorkers(t *testing.T) {
 	}
 	h.pass(2 * time.Second)
 	h.must(h.ask(rebuilt()))
+}
+
+func TestRefusedPlanOnlyResumes(t *testing.T) {
+	const refusal = "a key may end on a stale value"
+	h := newHanding(t, program("a", 1), "a", "b")
+	changed, fresh, resumed := program("b", 2), program("c", 1), rebuilt()
+	changed.Spec.Refusal, fresh.Spec.Refusal, resumed.Spec.Refusal = refusal, refusal, refusal
+	fresh.Spec.Name = "other"
+	for _, err := range []error{h.upgrade(changed), h.ask(fresh)} {
+		if err == nil || !strings.Contains(err.Error(), refusal) {
+			t.Errorf("a refused plan gets %v", err)
+		}
+	}
+	h.upgradeCluster()
+	h.pass(time.Minute)
+	h.must(h.ask(resumed))
+	h.pass(10 * time.Second)
+	if r := h.record(); r.Status != cluster.Inactive || r.Drain != nil || !strings.Contains(r.Reason, refusal) {
+		t.Fatalf("it is not drained and inactive: %+v", r)
+	}
+	if err := h.decided(h.core.Activate(h.now, "job", true)); refused(err) != cluster.CodeConflict {
+		t.Errorf("activation gives %v", err)
+	}
+	h.must(h.upgrade(program("d", 3)))
+	h.ends("")
+	h.must(h.decided(h.core.Activate(h.now, "job", true)))
+	if r := h.record(); r.Status != cluster.Active {
+		t.Errorf("the corrected program is %s", r.Status)
+	}
 }

@@ -95,8 +95,8 @@ func (l *Loop) Restore(ctx context.Context, q *cluster.RestoreRequest) (*cluster
 
 // Inspect parks the tasks of a topology that could not answer questions about their state. It then
 // returns a refusal, after which the request is repeated.
-func (l *Loop) Inspect(ctx context.Context, name string) error {
-	w := l.Core.Inspect(l.cfg.Now(), name)
+func (l *Loop) Inspect(ctx context.Context, name, only string) error {
+	w := l.Core.Inspect(l.cfg.Now(), name, only)
 	if w == nil {
 		return nil
 	}
