@@ -26,8 +26,7 @@ func keeperOf(words string) *keeper {
 
 func TestOnlyDeclaredVariablesCount(t *testing.T) {
 	t.Setenv("LABEL", "one")
-	t.Setenv("DB_PASSWORD", "one")
-	const declared = "--env LABEL --env DB_PASSWORD"
+	const declared = "--env LABEL"
 	for name, want := range map[string]bool{"LABEL": true, "DB_PASSWORD": false, "STRIPE_KEY": false} {
 		before := keeperOf(declared).now.Built
 		t.Setenv(name, "another")

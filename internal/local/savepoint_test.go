@@ -186,6 +186,7 @@ func TestMoveOnServer(t *testing.T) {
 
 func TestSavepointsOnSchedule(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "backups")
+	store := askback.WithDir(t.TempDir())
 	var saved atomic.Int64
 	enough := make(chan struct{})
 	count := askback.OnEvent(func(e askback.Event) {
@@ -196,7 +197,7 @@ func TestSavepointsOnSchedule(t *testing.T) {
 			close(enough)
 		}
 	})
-	end := during(t, func(inject.Run) { <-enough }, askback.WithSavepointEvery(dir, 5*time.Millisecond, 2), count)
+	end := during(t, func(inject.Run) { <-enough }, askback.WithSavepointEvery(dir, 5*time.Millisecond, 2), count, store)
 	files, _ := filepath.Glob(filepath.Join(dir, "*"))
 	if len(files) != 2 {
 		t.Fatal(files)
@@ -204,7 +205,9 @@ func TestSavepointsOnSchedule(t *testing.T) {
 	beginsFrom(t, files[1], end+10)
 
 	before := saved.Load()
-	if during(t, func(inject.Run) {}, askback.WithSavepointEvery(dir, time.Hour, 1), count); saved.Load() != before {
+	restarted := version{tasks: 2, upTo: end + 100, paced: true, out: new(sums)}
+	must.Get(restarted.run(t.Context(), askback.WithSavepointEvery(dir, time.Hour, 1), count, store))
+	if saved.Load() != before {
 		t.Error("a restart takes a savepoint before it is due")
 	}
 }

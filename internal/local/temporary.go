@@ -28,7 +28,7 @@ func (r *run) findLog(ctx context.Context) (*natslog.Log, error) {
 // deleteLeftover deletes a temporary log. It refuses to start beside a log that an earlier run has kept.
 func (r *run) deleteLeftover(ctx context.Context) error {
 	found, err := r.findLog(ctx)
-	if found == nil {
+	if err != nil || found == nil {
 		return err
 	}
 	logged, err := found.Tasks(ctx)

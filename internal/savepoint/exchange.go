@@ -165,7 +165,7 @@ func (c *comparison) checkWayBack(old *Step) {
 	}
 }
 
-// checkNewExchange warns of two steps that seem to have exchanged their names for the first time.
+// checkNewExchange refuses two steps that seem to have exchanged their names for the first time.
 func (c *comparison) checkNewExchange(old *Step) {
 	if !c.hasLostLink(old.Name) {
 		return
@@ -176,8 +176,9 @@ func (c *comparison) checkNewExchange(old *Step) {
 			continue
 		}
 		if c.signsOfExchange(old, other).certain() {
-			c.note(old.Name, Warning, "it has changed places with %q, and keeps its state by name: "+
-				"if the two have exchanged their names, each now has the state of the other", other.Name)
+			c.note(old.Name, Refused, "it has changed places with %q, and would keep its state by name: "+
+				"if the two have exchanged their names, say --rename-state %[2]s=%[1]s; "+
+				"if only the code has moved, say --keep-state %[2]s", other.Name, old.Name)
 		}
 	}
 }

@@ -95,10 +95,11 @@ func TestSwapThatNothingShowsWarns(t *testing.T) {
 	j.reports("a rollback cannot be recognized: give it --rename-state a=b", "give it --rename-state b=a")
 }
 
-func TestSwapWithoutFlagsWarns(t *testing.T) {
+func TestSwapWithoutFlagsIsRefused(t *testing.T) {
 	t.Parallel()
 	j := newJob(t)
 	j.addsUp(pair{ones: "a", tens: "b"}, 1)
-	j.must(pair{ones: "b", tens: "a"}.over(j, 2))
-	j.reports(`a warning it has changed places with "b"`, `b warning it has changed places with "a"`)
+	swapped := pair{ones: "b", tens: "a"}
+	j.mustFail(swapped.over(j, 2), "if the two have exchanged their names, say --rename-state a=b")
+	j.addsUp(swapped, 2, swap()...)
 }

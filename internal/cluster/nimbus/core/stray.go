@@ -25,8 +25,8 @@ func (c *Core) noteStray(now time.Time, b *cluster.Heartbeat) {
 	}
 	t.strays = append(t.strays, b.Slot)
 	task := b.Tasks[i].Alias.String()
-	const text = "supervisor %s has missed a handover and still runs task %s of %s, which may read input and write " +
-		"output that the moved state does not account for: stop or reconnect that supervisor, and check the output"
+	const text = "supervisor %s has missed a handover and still runs task %s of %s, so a start from the moved " +
+		"state can fail because its input is gone or its output has grown: stop or reconnect that supervisor"
 	c.events = append(c.events, cluster.Event{
 		At: wall(now), Kind: cluster.Warning, Instance: t.record.Instance, Task: task,
 		Text: fmt.Sprintf(text, b.Slot.Supervisor, task, b.Slot.Instance),
