@@ -51,12 +51,13 @@
 //
 // # A sink with NoPosition
 //
-// Such a sink can refuse no start. These cases then run also if it is AtLeastOnce, and demand that no
+// Such a sink cannot check its output. These cases then run also if it is AtLeastOnce, and demand that no
 // record is lost, and that the first copies are in order. A sink that is not AtLeastOnce must do more:
 //
-//	second_start, old_savepoint, down_too_old  warn, and double only what has followed the savepoint
+//	second_start, old_savepoint, down_too_old  ask for --write-again, and double only what has followed the savepoint
 //	log_went_back, two_jobs                    double only what has followed the copy of the log
 //	changed_program                            double only what has followed the last snapshot before the crash
+//	these three                                may instead fail, with the word "twice" in the error
 //	older_log, zombie                          double nothing, since the input is the same
 //	bad_value                                  fail again with a filter, and go on with a policy
 //	damage                                     double only what was written before; Damage must keep the records

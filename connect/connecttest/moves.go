@@ -34,6 +34,7 @@ func (c *trial) save(r *local) string {
 // startFrom starts a run from a savepoint, with a log of its own.
 func (c *trial) startFrom(savepoint string, set settings) *local {
 	c.dir, set.From, set.Moves, set.Tasks = c.t.TempDir(), savepoint, true, c.several(set.Tasks)
+	set.Again = set.Again || c.noPosition && !c.repeats // such a sink cannot tell that the savepoint is the newest
 	return c.start(set)
 }
 

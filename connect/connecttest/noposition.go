@@ -1,6 +1,9 @@
 package connecttest
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // withoutPosition replaces, for a sink with NoPosition, the cases that demand a refusal.
 var withoutPosition = map[string]func(*trial){
@@ -11,13 +14,27 @@ var withoutPosition = map[string]func(*trial){
 // mayRepeat lets the output have twice the records that a run has yet to emit.
 func (c *trial) mayRepeat(r run) { c.again = c.records.texts[r.status().Emitted:] }
 
-// finishFrom lets a start from a savepoint that the output is ahead of come to its end, and warn.
+// finishFrom lets a start from a savepoint that the output is ahead of come to its end, once the user has accepted that.
 func (c *trial) finishFrom(savepoint string, tasks int) {
-	r := c.startFrom(savepoint, settings{Tasks: tasks})
-	c.finish(r)
-	if !c.repeats && !r.status().Warned {
-		c.failf("a start from a savepoint can write records twice, and the sink has not warned of that")
+	if !c.repeats {
+		c.dir = c.t.TempDir()
+		c.fails(c.start(settings{Tasks: c.several(tasks), From: savepoint, Moves: true}), "--write-again")
 	}
+	c.finish(c.startFrom(savepoint, settings{Tasks: tasks}))
+}
+
+// finishUnlessRefused is finish for a run whose replay differs. It reports false if the sink has noticed that, and
+// has failed rather than write records twice.
+func (c *trial) finishUnlessRefused(r *local) bool {
+	c.failing = !c.repeats
+	r.allow(all)
+	s := c.await(r, "the run to end", func(status) bool { return false })
+	c.failing = false
+	if strings.Contains(s.Err, "twice") {
+		return false
+	}
+	c.finish(r)
+	return true
 }
 
 func secondStartGoesOn(c *trial) {
@@ -96,7 +113,9 @@ func changedProgramGoesOn(c *trial) {
 func (c *trial) finishReversed(emitted int) {
 	r, ordered := c.start(settings{Moves: true, Reversed: true}), c.ordered
 	c.ordered = false
-	c.finish(r)
+	if !c.finishUnlessRefused(r) {
+		return
+	}
 	news := slices.DeleteFunc(slices.Clone(c.Read()), func(text string) bool { return c.records.number[text] < emitted })
 	if ordered {
 		c.inOrder(news, func(string) string { return "" }, -1)
@@ -111,12 +130,13 @@ func twoJobsGoOn(c *trial) {
 	first := c.start(settings{Moves: true})
 	c.dir, c.ordered = other, false
 	second := c.start(settings{Moves: true, Reversed: true})
+	c.failing = !c.repeats
 	for range 2 {
 		c.advance(first)
 		c.advance(second)
 	}
 	c.end(first)
-	c.finish(second)
+	c.finishUnlessRefused(second)
 }
 
 // withoutRepeats leaves only the first copy of some records in an output.

@@ -8,7 +8,6 @@ import (
 	"io"
 	"log/slog"
 	"math"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -91,7 +90,6 @@ type status struct {
 	Kind        health.Kind
 	LastError   string // of a task of the connector
 	GivenUp     string // why the sink has dropped a value
-	Warned      bool   // the sink has said that values may come twice
 	Ended       bool
 	Err         string // why it has failed
 	Diverged    bool   // that is askback.ErrNondeterministic
@@ -144,7 +142,6 @@ type local struct {
 	guard   sync.Mutex
 	tasks   inject.Run // nil until they start
 	givenUp string
-	warned  atomic.Bool
 	err     error
 }
 
@@ -171,7 +168,7 @@ func (k *connector) run(ctx context.Context, t *testing.T, set settings, of *rec
 		defer close(r.ended)
 		report, err := askback.Run(ctx, top, append(options, askback.WithJob(&r.job), askback.WithDir(set.Dir), askback.WithSnapshotEvery(every), askback.WithStopTimeout(patience/2),
 			askback.WithLogger(slog.New(slog.NewTextHandler(cmp.Or(set.log, io.Discard), &slog.HandlerOptions{Level: slog.LevelDebug}))),
-			askback.OnLost(r.lost), askback.OnEvent(r.event), inject.Option[askback.Option](func(f *inject.Faults) { f.Started = append(f.Started, r.started) }))...)
+			askback.OnLost(r.lost), inject.Option[askback.Option](func(f *inject.Faults) { f.Started = append(f.Started, r.started) }))...)
 		var stuck *askback.StuckError
 		if ctx.Err() != nil && errors.Is(err, context.Canceled) && !errors.As(err, &stuck) {
 			err = nil
@@ -244,12 +241,6 @@ func (r *local) lost(g askback.GivenUp) {
 	}
 }
 
-func (r *local) event(e askback.Event) {
-	if e.Kind == askback.Notice && e.Connection == (settings{}).sinkName() && strings.Contains(e.Err.Error(), "twice") {
-		r.warned.Store(true)
-	}
-}
-
 func (r *local) allow(records int) { r.allowed.Store(int64(records)) }
 
 func (r *local) stop() {
@@ -261,7 +252,7 @@ func (r *local) status() (s status) {
 	s.Ended = routine.Ready(r.ended)
 	r.guard.Lock()
 	tasks, err := r.tasks, r.err
-	s.GivenUp, s.Holds, s.Warned = r.givenUp, r.holds, r.warned.Load()
+	s.GivenUp, s.Holds = r.givenUp, r.holds
 	r.guard.Unlock()
 	if err != nil {
 		s.Ended, s.Err, s.Diverged = true, err.Error(), errors.Is(err, askback.ErrNondeterministic)

@@ -25,7 +25,7 @@ type Sink[T any] struct {
 	Ordered bool
 	// AtLeastOnce declares that a record may be there twice after a failure.
 	AtLeastOnce bool
-	// NoPosition declares that the output cannot tell what it has, so that the sink can refuse no start.
+	// NoPosition declares that the output cannot tell what it has, so that the sink cannot check a start.
 	// The cases that demand a refusal then demand that nothing is lost; see the package comment.
 	NoPosition bool
 	// Key returns the key of a record, if the sink is a stream.KeyedSink that keeps the order of each key. It may be nil.

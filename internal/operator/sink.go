@@ -41,7 +41,7 @@ func (s *step) stuck() string {
 func (s *step) describeSink(d *savepoint.Step) {
 	d.Stuck = s.stuck()
 	if w, ok := s.User.(savepoint.Stager); ok {
-		d.Leaves = w.Leaves()
+		d.Leaves, d.Staged = w.Leaves()
 	}
 	if w, ok := s.User.(savepoint.Named); ok {
 		d.Lasting = w.LastingName()

@@ -57,6 +57,8 @@ func (c *comparison) againstDormancy(old *Step) string {
 		return ""
 	case len(renames) > 0:
 		return rename + keep
+	case old.Staged:
+		return "it may have records that are not published: drain the job before you remove it" + keep
 	}
 	former := c.formerNamesake(old)
 	if former == "" {

@@ -52,10 +52,12 @@ type Step struct {
 	Stuck string `json:"stuck,omitempty"`
 	// Lasting is the name under which a sink keeps its positions outside; see Named.
 	Lasting string `json:"lasting,omitempty"`
-	// Connector is the package of such a sink's writer. It only guides suggestions; "": unknown.
+	// Connector is the package of such a sink's writer. It guides suggestions, and tells an HTTP sink; "": unknown.
 	Connector string `json:"connector,omitempty"`
 	// Leaves tells a user who gives such a sink up what it may leave behind; see Stager.
 	Leaves string `json:"leaves,omitempty"`
+	// Staged is set if the sink has not published all its records. Releases up to 0.4 leave it unset.
+	Staged bool `json:"staged,omitempty"`
 	// Cache marks a step whose state the job can do without: a source that copies its tables again, their rows,
 	// those that a mirror was told, and a mirror that compares its target with the table.
 	Cache bool `json:"cache,omitempty"`
@@ -153,7 +155,7 @@ func (m *Manifest) Add(other *Manifest) {
 		own.Meaning.add(&s.Meaning)
 		own.Entries, own.Bytes = own.Entries+s.Entries, own.Bytes+s.Bytes
 		own.Dead, own.Dropped, own.Finished = own.Dead+s.Dead, own.Dropped+s.Dropped, own.Finished || s.Finished
-		own.TimeEnded = own.TimeEnded || s.TimeEnded
+		own.TimeEnded, own.Staged = own.TimeEnded || s.TimeEnded, own.Staged || s.Staged
 		for _, t := range s.Tables {
 			if same := own.Table(t.Name); same == nil {
 				own.Tables = append(own.Tables, t)

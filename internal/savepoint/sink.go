@@ -8,8 +8,11 @@ import (
 // A Named sink keeps its positions outside under the name that its step had first.
 type Named interface{ LastingName() string }
 
-// A Stager is a sink that keeps records outside before it publishes them. Leaves says where, and how to publish them without it.
-type Stager interface{ Leaves() string }
+// A Stager is a sink that keeps records outside before it publishes them.
+type Stager interface {
+	// Leaves says where, and how to publish them without the sink. Staged reports whether there may be any now.
+	Leaves() (advice string, staged bool)
+}
 
 // RefusedSinks returns the sinks of a program that cannot go on from some state, whatever its tables are.
 func (c *Choices) RefusedSinks(was *Manifest, steps []Step) (all Changes) {

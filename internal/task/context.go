@@ -121,6 +121,7 @@ func (x *taskContext) Adopt(step string, h gather.Heir) gather.Move {
 		Settling:  x.phase.settling,
 		Draining:  x.phase.drainOrdered,
 		Postpone:  x.sink.postpone,
+		WhenIdle:  x.sink.whenIdle,
 		Notice:    func(text string) { x.warn(step, text) },
 		BadRows:   x.BadRows,
 		Void:      func() { x.sink.void = !x.cfg.ReadOnly },

@@ -124,6 +124,7 @@ func (c *Core) Idle() (work bool) {
 	}
 	c.sealDue(0)
 	c.handle(recovery.Event{Kind: recovery.Idle})
+	c.sink.idle()
 	c.clock.watchHeld()
 	return !c.suspended && c.snapshots.capture != nil && !c.snapshots.capture.encoded && !c.snapshots.capture.stalled
 }

@@ -1,6 +1,7 @@
 package task
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"sync/atomic"
@@ -31,6 +32,8 @@ type sink struct {
 	postponed  atomic.Bool   // see gather.Move.Postpone
 	recordBy   int           // so many snapshots must be stored before the takeover
 	occupying  bool          // its first tuple has come, and the snapshot before that is not asked for yet
+
+	idlers []func(context.Context) error // see gather.Move.WhenIdle
 
 	commitDue, askDue bool // commit and askWritten were put off, since a run was suspended
 }
@@ -63,6 +66,21 @@ func (d *sink) takeOver(stored int, capturing bool) {
 	}
 	d.heirs, d.outage.Doubtful = nil, false
 	d.askWritten() // a sink may have learnt it only now
+}
+
+// whenIdle implements gather.Move.WhenIdle.
+func (d *sink) whenIdle(f func(context.Context) error) { d.idlers = append(d.idlers, f) }
+
+// idle tells the sinks that the task has run out of work.
+func (d *sink) idle() {
+	for _, f := range d.idlers {
+		if d.suspended || d.err != nil {
+			return
+		}
+		if err := f(d.ctx); err != nil {
+			d.failCall("write", err)
+		}
+	}
 }
 
 // remind implements gather.Move.Remind. The sink asks again at a snapshot that comes too early.

@@ -55,6 +55,9 @@ type Move struct {
 	// Postpone tells the task whether a Background sink lets its records wait on purpose, and reports whether it may:
 	// not while the job is to stand still. Any goroutine may call it. It is nil like Here.
 	Postpone func(wanted bool) bool
+	// WhenIdle has the task call a function whenever it runs out of work. An error ends the incarnation.
+	// It is nil like Here.
+	WhenIdle func(func(context.Context) error)
 	// Notice is Warn of a Warner for what only this task has met. It is nil like Here.
 	Notice func(text string)
 	// BadRows is that of contract.Task. It is nil like Here.

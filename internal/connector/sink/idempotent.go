@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/gather"
@@ -33,9 +32,10 @@ type Idempotent struct {
 	Refusals int
 	// Distinct is set before Begin.
 	Distinct string
+	// RiskDuplicates is set before Begin. It accepts that a value which is sent again has another key.
+	RiskDuplicates bool
 
 	keyed bool
-	doubt repeats
 	sent  sent
 	run   uint64
 	names map[msgid.Channel]string
@@ -44,11 +44,10 @@ type Idempotent struct {
 
 // keyring is the snapshot of such a sink.
 type keyring struct {
-	Version  int    `json:"version"`
-	Run      uint64 `json:"run,string"`
-	Refusals int    `json:"refusals,omitempty"`
-	sender
-	Ahead map[string]digests `json:"ahead,omitempty"` // see sent
+	Version  int                `json:"version"`
+	Run      uint64             `json:"run,string"`
+	Refusals int                `json:"refusals,omitempty"`
+	Ahead    map[string]digests `json:"ahead,omitempty"` // see sent
 }
 
 var errParked = bolt.Outage(errors.New("the sink has stood still for a savepoint"))
@@ -61,7 +60,10 @@ func (s *Idempotent) Begin(ctx bolt.Context, kind string, out Output, keyed bool
 	s.Always(ledger)
 	s.name(s.task.Run)
 	s.keyed = keyed
-	s.judgeStart()
+	if keyed && !s.Muted() && s.task.Run != 0 { // a snapshot names the run before the first value is sent
+		s.move.Outage.Occupy = append(s.move.Outage.Occupy, func(context.Context) error { return nil })
+	}
+	s.blind = s.blind && keyed && !s.RiskDuplicates
 	if err := s.beginSent(); err != nil {
 		return err
 	}
@@ -124,23 +126,12 @@ func (s *Idempotent) origin(id msgid.ID) gather.Origin {
 
 // Call calls the output. The call may wait out an outage: its context ends if a savepoint is to go around the task.
 func (s *Idempotent) Call(ctx context.Context, call func(context.Context) error) error {
-	from := time.Now()
-	s.doubt.calling = true
-	defer func() { s.doubt.call(from, time.Now()) }()
 	return impatiently(ctx, s.Parked, call)
-}
-
-// Waits is that of gather.Remote. Any goroutine may call it.
-func (s *Idempotent) Waits(outage error) {
-	if outage != nil {
-		s.doubt.stalled.Store(true)
-	}
-	s.Remote.Waits(outage)
 }
 
 // Checkpoint implements Output.
 func (s *Idempotent) Checkpoint() ([]byte, error) {
-	return json.Marshal(keyring{stored.Keyring, s.run, s.Refusals, s.sender(), s.sentAhead()})
+	return json.Marshal(keyring{stored.Keyring, s.run, s.Refusals, s.sentAhead()})
 }
 
 // Recover implements Output.
@@ -157,7 +148,6 @@ func (s *Idempotent) Recover(snapshot []byte) error {
 	for channel, ahead := range k.Ahead {
 		s.sent.inherit(channel, ahead)
 	}
-	s.judgeSnapshot(k.sender)
 	return nil
 }
 
@@ -165,7 +155,7 @@ func (s *Idempotent) Recover(snapshot []byte) error {
 func (s *Idempotent) Save(into *Saved) (*string, error) {
 	var err error
 	if s.keyed {
-		into.More, err = json.Marshal(farewell{s.sender(), s.sentByOrigin()})
+		into.More, err = json.Marshal(farewell{s.unrepeated() && s.RefusesRisks(), s.sentByOrigin()})
 	}
 	return nil, err
 }
@@ -175,9 +165,8 @@ func (s *Idempotent) Recall(into *Saved, _ *Doubt) (*string, error) { return s.S
 
 // Load implements Output.
 func (s *Idempotent) Load(all []Saved) error {
-	s.judgeSavepoint(all)
 	s.loadSent(all)
-	return nil
+	return s.judgeSavepoint(all)
 }
 
 // Survey implements Output.

@@ -62,7 +62,6 @@ func (p *Positioned) Admit(id msgid.ID) (write, refused bool) {
 	}
 	gap := !p.gaps.Empty() && p.gaps.Contains(id)
 	if id.Seq <= in.skipTo && in.skipTo > 0 {
-		p.Skipped(p.At.Sums[id.Channel])
 		return false, gap
 	}
 	if gap { // it is tried again

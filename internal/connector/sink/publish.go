@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/base/routine"
-	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/internal/task/guard"
 )
 
@@ -24,7 +26,8 @@ type Publisher interface {
 	Publish(ctx context.Context, all bool) error
 	// Full reports that so much is due that commits should wait for a Publish.
 	Full() bool
-	// Place names where the records are staged and published. It is stored, and shown.
+	// Place names where the records are staged and published. It is stored, and shown. What follows " at "
+	// names the server, whose address may change.
 	Place() string
 	// Patience returns the pause between two commits of a trickle. Snapshots wait for that long.
 	Patience() time.Duration
@@ -51,25 +54,17 @@ func (c *committer) postpones(since time.Duration) bool {
 	return w.move.Postpone(trickle && since < c.publisher.Patience())
 }
 
-// MayHaveStaged reports whether the task's snapshot says that records were staged at the Publisher's place.
-// Claim may call it.
-func (w *Writer) MayHaveStaged() bool { return w.staged }
+// NeedsStaging reports whether the task must find the records that its snapshot says were staged at the Publisher's
+// place. A sink with a position misses that instead. Claim may call it.
+func (w *Writer) NeedsStaging() bool { return w.staged && w.opt.AtLeastOnce && !w.givesStagedUp() }
 
-// Fresh reports whether the run has begun afresh, and the task has not written yet. It also returns when the run has
-// begun. Claim may call it.
-func (w *Writer) Fresh() (fresh bool, began time.Time) {
-	return !w.Moved() && w.Pending == nil && w.counted.Empty() && !w.Occupied(), stored.RunBegan(w.run)
+// givesStagedUp reports whether the sink goes on without records that it has staged and cannot publish.
+func (w *Writer) givesStagedUp() bool {
+	return w.opt.TakeOver || w.Pending != nil && w.Pending.Again || !w.RefusesRisks()
 }
 
-// Refuses reports whether a position is of an earlier run, so that this fresh one would fail with
-// bolt.ErrOutputExists. Claim may call it.
-func (w *Writer) Refuses(position string) bool {
-	p, _, err := parseProgress("the position of the output", position)
-	fresh, began := w.Fresh()
-	minds := !w.opt.TakeOver && !w.opt.AtLeastOnce
-	earlier := err == nil && !p.blank() && p.Run != w.run && !stored.RunBegan(p.Run).After(began)
-	return fresh && minds && earlier
-}
+// WithoutStaged ends the remedy for such records.
+const WithoutStaged = "To go on without them, start once with the sink declared TakeOver"
 
 // stagedAt returns the place of a Publisher that may have records to publish, or else "".
 func (w *Writer) stagedAt() string {
@@ -87,21 +82,28 @@ func (c *committer) published() bool {
 	return c.flush.asked > 0 && c.flushed() && c.flush.records == c.added
 }
 
-// noticeLeft warns if records may be staged at a place that the sink no longer has.
-func (w *Writer) noticeLeft(place string) {
-	p := w.can.Publisher
-	w.staged = p != nil && p.Place() == place
-	if place != "" && !w.staged {
-		w.Notice("the sink has another output now, and " + w.leaves(place))
+// checkLeft refuses a sink that may have staged records at a place that it no longer has.
+func (w *Writer) checkLeft(place string, positioned bool) error {
+	folder, _, _ := strings.Cut(place, " at ")
+	same := false
+	if p := w.can.Publisher; p != nil {
+		now, _, _ := strings.Cut(p.Place(), " at ")
+		same = now == folder
 	}
+	w.staged = same && !positioned
+	if place == "" || same || w.givesStagedUp() {
+		return nil
+	}
+	left := failure.OutputLost.Errorf("sink %q has another output now, and %s", w.Step(), w.leaves(place))
+	return bolt.Permanent(failure.WithRemedy(left, "Drain the job with the earlier output. "+WithoutStaged))
 }
 
 // Leaves implements savepoint.Stager.
-func (w *Writer) Leaves() string {
+func (w *Writer) Leaves() (advice string, staged bool) {
 	if p := w.can.Publisher; p != nil {
-		return w.leaves(p.Place())
+		return w.leaves(p.Place()), w.commit != nil && w.stagedAt() != ""
 	}
-	return ""
+	return "", false
 }
 
 func (w *Writer) leaves(place string) string {

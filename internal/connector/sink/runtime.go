@@ -16,6 +16,7 @@ import (
 	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/msgid"
 )
 
@@ -63,7 +64,7 @@ type Runtime struct {
 	surveyed bool
 	void     bool // see Void
 	occupied bool // see Capabilities.Occupy
-	unproved bool // see Skipped
+	blind    bool // see errBlind
 	remedies Remedies
 
 	astray atomic.Bool // its position is of other tuples than the task gets
@@ -109,6 +110,7 @@ func (r *Runtime) Attach(ctx bolt.Context, kind string, out Output) {
 	*r = Runtime{lineage: lineage{Name: t.Alias.Operator}, kind: kind, task: t, out: out, move: gather.Adopt(ctx, t.Alias.Operator, r)}
 	r.can = capabilitiesOf(out)
 	m := &r.move
+	r.blind = m.Here == nil && t.Strategy.KeepsIDs() && r.RefusesRisks()
 	if r.answers = map[int]answer{}; m.Outage == nil {
 		m.Outage = &gather.Outage{Context: context.Background(), Parked: func() bool { return false }}
 	}
@@ -135,6 +137,16 @@ func (r *Runtime) Clean() bool { return r.move.Clean }
 
 // OnProbation reports whether the earlier job may yet go on.
 func (r *Runtime) OnProbation() bool { return r.move.Probation() }
+
+// RefusesRisks is that of the task's rules.
+func (r *Runtime) RefusesRisks() bool { return rules.Rules(r.task.Rules).RefusesRisks() }
+
+// WhenIdle is that of gather.Move. It does nothing without a task.
+func (r *Runtime) WhenIdle(f func(context.Context) error) {
+	if r.move.WhenIdle != nil {
+		r.move.WhenIdle(f)
+	}
+}
 
 // Warn writes a warning to the log of the run, with the attributes of log/slog. Any goroutine may call it.
 func (r *Runtime) Warn(text string, attrs ...any) { r.move.Run.Warn(text, attrs...) }
@@ -226,7 +238,12 @@ func (r *Runtime) TakeOver(ctx context.Context) error {
 
 // Own precedes each value, since the task cannot reach a sink whose wrapper passes on a context of
 // its own.
-func (r *Runtime) Own(ctx context.Context) error { return notTheValue(r.TakeOver(ctx)) }
+func (r *Runtime) Own(ctx context.Context) error {
+	if r.blind {
+		return errBlind
+	}
+	return notTheValue(r.TakeOver(ctx))
+}
 
 // notTheValue keeps a policy for errors from giving a value up for an error of the output.
 func notTheValue(err error) error {

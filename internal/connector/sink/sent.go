@@ -6,11 +6,12 @@ import (
 	"slices"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/msgid"
 )
 
-// This file lets an Idempotent sink notice a replay that gives a value another key. The sink logs a
+// This file lets an Idempotent sink refuse a replay that gives a value another key. The sink logs a
 // digest of each key as the request leaves, without waiting for the log. So a crash can lose those of
 // the last requests. A snapshot keeps the digests of values that were sent ahead of their turn.
 //
@@ -21,7 +22,6 @@ import (
 type sent struct {
 	on       bool
 	channels map[string]*digests
-	warned   bool
 	moved    *sent // of a savepoint, until takeMoved
 
 	last   *digests // saves most lookups
@@ -42,15 +42,21 @@ const (
 	perNote    = 8 << 10 // digests, so that a note fits into a record of the log
 )
 
-const warnReplay = "the value %v has another record than when it was sent before the restart, and so another " +
-	"idempotency key. The receiver may have that value and later ones twice: remove those there. " +
-	"Unless the program, its settings or its input were changed, a step or the format is not deterministic: " +
-	"take times and random numbers from Now and Rand of a step's context"
+// keyChanged is the error of a value that would get a second key.
+func (s *Idempotent) keyChanged(id msgid.ID) error {
+	differs := failure.ReplayDiffers.Errorf("sink %q: the value %v has another record than when it was sent before "+
+		"the restart, or Distinct has changed, so the receiver would get it twice, under another idempotency key",
+		s.task.Alias.Operator, id)
+	remedy := "If the program or its settings were changed, run the earlier ones with --drain. Otherwise resume with " +
+		"Config.RiskDuplicates, which keeps all state and sends such values again. If a step reads the machine's " +
+		"clock or random numbers, use Now and Rand of its context"
+	return Blameless(bolt.Permanent(failure.WithRemedy(differs, remedy)))
+}
 
 // Sending precedes the first request with a value, and may precede others. LogSent follows, once for many values.
-func (s *Idempotent) Sending(id msgid.ID, key [16]byte) {
+func (s *Idempotent) Sending(id msgid.ID, key [16]byte) error {
 	if !s.sent.on {
-		return
+		return nil
 	}
 	s.takeMoved()
 	if s.sent.last == nil || s.sent.lastOf != id.Channel {
@@ -62,10 +68,10 @@ func (s *Idempotent) Sending(id msgid.ID, key [16]byte) {
 	case was == 0:
 		binary.BigEndian.PutUint32(slot, sum)
 		d.toLog(id.Seq)
-	case was != sum && id.Seq <= d.inherited && !s.sent.warned:
-		s.sent.warned = true
-		s.Notice(fmt.Sprintf(warnReplay, id))
+	case was != sum && id.Seq <= d.inherited && !s.RiskDuplicates && s.RefusesRisks():
+		return s.keyChanged(id)
 	}
+	return nil
 }
 
 // LogSent passes the new digests to the log. A note has a channel, the number of an item, and digests from there on.

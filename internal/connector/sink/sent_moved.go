@@ -11,8 +11,8 @@ import (
 
 // A farewell is what a keyed sink leaves in a savepoint.
 type farewell struct {
-	sender
-	Sent map[string]*digests `json:"sent,omitempty"` // by the channel of an origin
+	Behind bool                `json:"behind,omitempty"` // see unrepeated
+	Sent   map[string]*digests `json:"sent,omitempty"`   // by the channel of an origin
 }
 
 // sentByOrigin returns the digests that a savepoint needs. Only a task that is away has values in flight.

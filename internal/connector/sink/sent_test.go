@@ -2,7 +2,6 @@ package sink
 
 import (
 	"testing"
-	"time"
 
 	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/internal/testkit/must"
@@ -14,7 +13,6 @@ type notingTask struct {
 	gather.Remote
 	notes    [][]byte
 	consumed msgid.ID
-	warnings int
 }
 
 func (t *notingTask) Note(note []byte)    { t.notes = append(t.notes, note) }
@@ -34,7 +32,6 @@ func (t *notingTask) start(test *testing.T, snapshot []byte) *Idempotent {
 	s := &Idempotent{Remote: t, keyed: true}
 	s.move = gather.Move{
 		Here:   func() gather.Check { return gather.Check{} },
-		Notice: func(string) { t.warnings++ },
 		Outage: new(gather.Outage),
 	}
 	s.name(1)
@@ -46,43 +43,48 @@ func (t *notingTask) start(test *testing.T, snapshot []byte) *Idempotent {
 }
 
 // send sends every other item, as if watermarks were between the values.
-func (t *notingTask) send(s *Idempotent, first, last msgid.Seq, record string) {
+func (t *notingTask) send(s *Idempotent, first, last msgid.Seq, record string) error {
 	for id := (msgid.ID{Channel: t.consumed.Channel, Seq: first}); id.Seq <= last; id.Seq += 2 {
-		s.Sending(id, s.Key(id, []byte(record)))
+		if err := s.Sending(id, s.Key(id, []byte(record))); err != nil {
+			return err
+		}
 	}
 	s.LogSent()
+	return nil
 }
 
 func TestSnapshotKeepsWhatWasSentAhead(t *testing.T) {
 	task := newNotingTask()
 	s := task.start(t, nil)
-	task.send(s, 1, 99, "a")
+	must.Do(t, task.send(s, 1, 99, "a"))
 	task.consumed.Seq = 50
 	snapshot := must.Get(s.Checkpoint())
 	task.notes = nil
-	task.send(s, 101, 3*perNote+1, "a")
+	must.Do(t, task.send(s, 101, 3*perNote+1, "a"))
 	for _, seq := range []msgid.Seq{51, 99, 101, perNote + 101, 3*perNote + 1} {
-		task.warnings = 0
 		s = task.start(t, snapshot)
-		if task.send(s, 51, 3*perNote+1, "a"); task.warnings != 0 {
-			t.Fatal("the same replay warns")
-		}
-		if task.send(s, seq, seq, "b"); task.warnings != 1 {
-			t.Errorf("%d warnings of value %d", task.warnings, seq)
+		must.Do(t, task.send(s, 51, 3*perNote+1, "a"))
+		if task.send(s, seq, seq, "b") == nil {
+			t.Errorf("value %d is sent with another record", seq)
 		}
 	}
 }
 
-func TestSlowReplayStaysBehind(t *testing.T) {
+func TestMoveBeforeThePointOfACrashIsRefused(t *testing.T) {
 	task := newNotingTask()
-	task.send(task.start(t, nil), 1, 99, "a")
+	must.Do(t, task.send(task.start(t, nil), 1, 99, "a"))
 	s := task.start(t, nil)
-	long := time.Now().Add(-2 * catchUp)
-	s.doubt.behind, s.doubt.began, s.doubt.lastCall = true, long, long
-	if task.consumed.Seq = 98; !s.sender().Behind {
-		t.Error("the task has caught up before the point of the crash")
+	if sent := must.Get(s.SentIDs(t.Context())); sent.Of(task.consumed.Channel).Last() != 99 {
+		t.Errorf("a drain must reach %v, want value 99", sent)
 	}
-	if task.consumed.Seq = 99; s.sender().Behind {
-		t.Error("the task is behind at the point of the crash")
+	for _, consumed := range []msgid.Seq{98, 99} {
+		task.consumed.Seq = consumed
+		var left Saved
+		must.Get(s.Save(&left))
+		heir := newNotingTask().start(t, nil)
+		heir.Pending, heir.move.Exact = new(Terms), true
+		if err := heir.Load([]Saved{left}); (err != nil) != (consumed < 99) {
+			t.Errorf("after value %d: error %v", consumed, err)
+		}
 	}
 }

@@ -78,21 +78,15 @@ func (r *Runtime) Expect(sums Sums, option string) error {
 	return nil
 }
 
-// Skipped is called for a tuple that the output has, with the last check that it has of that channel. It warns,
-// once, if the sink keeps no checksums, and so would not notice another tuple in that place.
-func (r *Runtime) Skipped(has gather.Check) {
-	if has.Last.Seq != 0 || r.unproved || r.move.Here != nil {
-		return
-	}
-	r.unproved = true
-	r.Warn("the sink skips values that it has written, and cannot check that they are the same ones, because "+
-		"a writer that wraps the sink gives Prepare another context: pass on the task's",
-		"step", r.task.Alias.Operator)
-}
+// errBlind refuses a sink that relies on message ids, and cannot reach the checksums of its task.
+var errBlind = Blameless(bolt.Permanent(failure.New(failure.Setting,
+	"the sink could not check that a replay has the values that it has written, because a writer that wraps it "+
+		"gives Prepare another context: pass on the task's context")))
 
 // Void is called in Prepare under that option; see gather.Move.Void.
 func (r *Runtime) Void() {
-	if r.void = true; r.move.Void != nil {
+	r.void, r.blind = true, false
+	if r.move.Void != nil {
 		r.move.Void()
 	}
 }

@@ -1,30 +1,28 @@
 package sink
 
 import (
-	"log/slog"
-	"strings"
 	"testing"
 
-	"github.com/askback/askback/internal/base/guest"
-	"github.com/askback/askback/internal/connector/gather"
-	"github.com/askback/askback/msgid"
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/bolt/bolttest"
+	"github.com/askback/askback/internal/stored/rules"
 )
 
-func TestWarnsWhenItSkipsWithoutAChecksum(t *testing.T) {
-	here := func() gather.Check { return gather.Check{} }
-	for want, here := range map[string]func() gather.Check{"another context": nil, "": here} {
-		var log strings.Builder
-		ctx, leave := guest.Enter(t.Context(), slog.New(slog.NewTextHandler(&log, nil)))
-		p := new(Positioned)
-		p.move = gather.Move{Here: here, Run: guest.Of(ctx)}
-		var channel msgid.Channel
-		p.At.IDs.Advance(channel, 2)
-		for seq := range msgid.Seq(3) {
-			p.Admit(msgid.ID{Channel: channel, Seq: seq + 1})
+// The context of bolttest hides the task, as that of a wrapper does.
+func TestSinkWithoutAChecksumIsRefused(t *testing.T) {
+	for name, c := range map[string]struct {
+		rules rules.Rules
+		void  bool
+		want  error
+	}{"exactly once": {want: errBlind}, "at least once": {void: true}, "release 0.4": {rules: rules.Eighth}} {
+		ctx := bolttest.NewContext("out", 0, 1)
+		ctx.Who.Strategy, ctx.Who.Rules = bolt.Strategy{Name: "backtrack", ExactlyOnce: true}, int(c.rules)
+		var r Runtime
+		if r.Attach(ctx, "test", nil); c.void {
+			r.Void()
 		}
-		leave()
-		if strings.Count(log.String(), "\n") != min(len(want), 1) || !strings.Contains(log.String(), want) {
-			t.Errorf("the log is %q, want %q", &log, want)
+		if err := r.Own(t.Context()); err != c.want {
+			t.Errorf("%s: error %v, want %v", name, err, c.want)
 		}
 	}
 }

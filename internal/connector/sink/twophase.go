@@ -32,7 +32,7 @@ type TwoPhase struct {
 func (t *TwoPhase) Attach(ctx bolt.Context, kind string, out Stager) {
 	t.stager = out
 	t.Runtime.Attach(ctx, kind, out)
-	t.staging = true
+	t.staging, t.blind = true, false
 }
 
 // Begin precedes each record, and the end of the input. It aborts once. Restore must not: its snapshot

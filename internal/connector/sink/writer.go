@@ -54,7 +54,7 @@ type Writer struct {
 	retired map[int]Conn // claimed, until they are taken over
 	found   string       // the mark of the position outside, while it has no value of this run
 	vacant  bool         // the claim has found no position, and Seize has left none
-	staged  bool         // see MayHaveStaged
+	staged  bool         // see NeedsStaging
 
 	run     uint64
 	era     uint64    // see progress
@@ -146,7 +146,9 @@ func (w *Writer) Load(all []Saved) error {
 		return err
 	}
 	if w.task.Alias.Index == 0 {
-		w.noticeLeft(noteOf(all))
+		if err := w.checkLeft(noteOf(all), !w.Pending.New); err != nil {
+			return err
+		}
 	}
 	if !w.Pending.Again { // which is the remedy for an output that was replaced
 		for _, was := range all {
@@ -161,11 +163,11 @@ func (w *Writer) Recover(data []byte) error {
 	p, counted, err := parseProgress("the snapshot of the sink", string(data))
 	w.run, w.era, w.counted = p.Run, p.Era, counted
 	w.Noted(p.Occupied || !counted.Empty())
-	if err = cmp.Or(err, w.reopen()); err == nil {
-		w.noticeLeft(p.Staged)
-		w.learn(p.Known)
+	if err = cmp.Or(err, w.reopen()); err != nil {
+		return err
 	}
-	return err
+	w.learn(p.Known)
+	return w.checkLeft(p.Staged, p.Occupied || !counted.Empty())
 }
 
 // Mute implements gather.Background. A claim would fence the task that a debugger's replay repeats.
@@ -220,6 +222,8 @@ func (w *Writer) Ready(ctx context.Context) (Conn, error) {
 	switch {
 	case w.conn == nil || w.id.Seq == 0 && !w.opt.AtLeastOnce:
 		return nil, ErrWrapped
+	case w.blind:
+		return nil, errBlind
 	case w.commit != nil && w.Pending == nil:
 		return w.conn, nil
 	}

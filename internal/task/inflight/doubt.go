@@ -17,7 +17,11 @@ import (
 
 // unsure reports whether a flight has such tuples, and the next plan has that sink.
 func (r *routing) unsure(f *savepoint.Flight) bool {
-	return f.Unsure && r.keeps(f.To) && !r.choices.WritesAgain(r.now(f.To))
+	if !f.Unsure || !r.keeps(f.To) {
+		return false
+	}
+	sink := r.was.Step(f.To)
+	return !r.choices.WritesAgain(r.now(f.To)) || r.keepsKeys && sink != nil && sink.Connector == "httpsink"
 }
 
 func (r *routing) keeps(step string) bool {

@@ -35,16 +35,25 @@ type routing struct {
 	choices savepoint.Choices
 	routes  []*Route
 	changes savepoint.Changes
+
+	// keepsKeys has the tuples in flight to an HTTP sink keep their idempotency keys despite --write-again, which each
+	// start of such a sink from a file needs. That is given up only where the plan does not allow it.
+	keepsKeys bool
 }
 
 // Routes returns where the tuples in flight go, and what the user is told of them. Channels come
 // first, and then calls against the stream: a tuple that was further stays ahead.
 func (g *Graph) Routes(was *savepoint.Manifest, choices savepoint.Choices) ([]*Route, savepoint.Changes) {
-	r := &routing{Graph: g, was: was, choices: choices}
-	for _, f := range was.Flights {
-		r.add(f)
+	var r *routing
+	for _, keepsKeys := range []bool{true, false} {
+		r = &routing{Graph: g, was: was, choices: choices, keepsKeys: keepsKeys}
+		for _, f := range was.Flights {
+			r.add(f)
+		}
+		if r.checkOrder(); r.changes.Err() == nil {
+			break
+		}
 	}
-	r.checkOrder()
 	rank := func(x *Route) int {
 		if x.Edge != nil {
 			return len(g.tasks)
