@@ -16,7 +16,6 @@ func (t *task) Leave() ([]byte, error) { return t.Position([]byte(leftForm)), ni
 // Enter implements savepoint.Carrier. With another number of tasks, each goes on where the slowest
 // earlier one was, and passes over what the others have emitted.
 func (t *task) Enter(left [][]byte, _ bool) error {
-	t.chosen = false
 	var (
 		all     position.Handover
 		slowest span

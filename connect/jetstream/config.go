@@ -22,7 +22,8 @@ type SinkConfig struct {
 	Stream string
 	// Subject is that of each message that names none itself.
 	Subject string
-	// InFlight is how many messages may be without an acknowledgement. Default 512. With 1 no outage reorders them.
+	// InFlight is how many messages may be without an acknowledgement. Default 512. With 1 all messages of a task
+	// keep their order, whatever their subjects are.
 	InFlight int
 	// Timeout is how long the sink goes without any acknowledgement, trying again, until the task gives up and begins
 	// again. The task does nothing else meanwhile. Default 10 s.
@@ -36,12 +37,14 @@ type SinkConfig struct {
 	AtLeastOnce bool
 	// Domain is the JetStream domain of the stream. Default: that of the server to which Conn leads.
 	Domain string
-	// RiskDuplicates publishes a message where the sink would fail with ErrUnsure. It may then be in the stream twice.
-	// It also silences the warnings about a stream that cannot be read back, such as a work queue.
+	// RiskDuplicates accepts a stream that the sink cannot read back: a work queue, one with interest retention, or
+	// one for which the user lacks STREAM.MSG.GET. It also publishes where the sink would fail with ErrUnsure. Only the
+	// duplicate window then keeps a message from being stored twice, and a second job may go unnoticed.
 	RiskDuplicates bool
-	// Ordered has at most one message of each subject in flight, so that no outage reorders them. A subject then takes one
-	// message for each round trip. It is implied for a stream with max_msgs_per_subject, and from the first Nats-Rollup on.
-	Ordered bool
+	// Unordered accepts that an outage reorders the messages of a subject. It is faster on a stream that is replicated
+	// or has other busy publishers. It has no effect on a stream with max_msgs_per_subject, or from the first
+	// Nats-Rollup on, since the wrong message would stay there for good.
+	Unordered bool
 }
 
 // normalize applies the defaults and validates.

@@ -54,9 +54,10 @@ func TestSinkConformance(t *testing.T) {
 				return jetstream.Message{Data: []byte(text)}
 			})
 		},
-		Value: func(record string) string { return record },
-		Bad:   func() string { return "" },
-		Skip:  nightly.Pick(map[string]string{"down_too_old": "at night only"}, nil),
+		Value:   func(record string) string { return record },
+		Bad:     func() string { return "" },
+		Ordered: true,
+		Skip:    nightly.Pick(map[string]string{"down_too_old": "at night only"}, nil),
 	}.Test(t)
 }
 

@@ -37,7 +37,7 @@ func (s *publisher) Save(left *sink.Saved) (*string, error) {
 	}
 	if s.AtLeastOnce {
 		s.saveRelic(left)
-		return nil, nil
+		return nil, s.failed
 	}
 	s.begin(false)
 	c := cut{Stream: s.Stream, Signatures: []uint64{s.signature}}
@@ -64,7 +64,9 @@ func (s *publisher) Save(left *sink.Saved) (*string, error) {
 	case s.failed != nil:
 		return nil, s.failed
 	}
-	s.concludeSearch()
+	if s.concludeSearch(); s.failed != nil {
+		return nil, s.failed
+	}
 	s.left, s.watch.on, s.watch.opens = true, true, true
 	left.More, err = json.Marshal(c)
 	return new(""), err
@@ -127,7 +129,7 @@ func (s *publisher) Survey(ctx context.Context) error {
 		s.checkRelic(s.cut.Relic)
 	}
 	if s.Pending.New || s.AtLeastOnce {
-		return nil
+		return s.witness.lost
 	}
 	var facts string
 	var less bool
@@ -225,6 +227,6 @@ func (s *publisher) Seize(ctx context.Context) (map[int]string, error) {
 		s.ledger = ledger
 	}
 	s.adopt(false)
-	s.unproven = exact
+	s.unproven, s.again = exact, s.Pending.Again
 	return nil, s.failed
 }

@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
-
-	"github.com/askback/askback/internal/transport/jsapi"
 )
 
 // This file keeps a damaged disk of the server from hiding messages.
@@ -53,28 +51,17 @@ func (c *consumer) missing(ctx context.Context, from, to uint64) error {
 	return missing
 }
 
-// warnOfLoss tells, once, what the server has cut from its files. The source misses only the messages that it knows of:
-// not those that were gone before it began, nor an end of the stream that it has never seen.
-func (r *reader) warnOfLoss(ctx context.Context, info *jetstream.StreamInfo) {
-	if r.checked || r.gaps || info.State.NumDeleted > listedHoles {
-		return
+// checkHoles returns a MissingError if the holes that the stream had when the source began are the work of a damaged
+// disk. Other such holes are messages that somebody has deleted, and no loss.
+func (r *reader) checkHoles(ctx context.Context, info *jetstream.StreamInfo) error {
+	if r.gaps || !r.refusesRisks || r.passed == r.span.holes || !r.leader.canListHoles(&info.State) {
+		return nil
 	}
 	loss, err := r.leader.Lost(ctx)
-	r.checked = true // a warning is not worth waiting for again
-	if err != nil || loss.Bytes == 0 || r.removedAnyway(loss, info) {
-		return
+	passed := len(loss.Msgs) > 0 && slices.Max(loss.Msgs) < r.next
+	if err != nil || loss.Bytes == 0 || passed {
+		return err
 	}
-	cause := fmt.Errorf("the server of stream %s has dropped %d bytes that it could not read, "+
-		"as after a power cut or damage to its disk: see its output", r.stream, loss.Bytes)
-	r.warn("jetstream: the stream has lost messages", cause)
-}
-
-// removedAnyway reports whether the stream's limits or the source's purges explain a loss. A server that was killed
-// reports the files as lost that it has removed in its last minutes.
-func (r *reader) removedAnyway(loss jsapi.Loss, info *jetstream.StreamInfo) bool {
-	if len(loss.Msgs) == 0 {
-		return false
-	}
-	last := slices.Max(loss.Msgs)
-	return rolls(info) && last < info.State.FirstSeq || r.purges && last < r.next
+	return fmt.Errorf("the server has dropped %d bytes that it could not read from its disk: %w",
+		loss.Bytes, &MissingError{Stream: r.stream, From: r.next, To: r.span.base})
 }

@@ -1,20 +1,16 @@
 package jetstream_test
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"testing"
-	"time"
 
-	"github.com/nats-io/nats.go"
 	natsjs "github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/bolt/bolttest"
 	"github.com/askback/askback/connect/jetstream"
-	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/natstest"
 	"github.com/askback/askback/spout"
@@ -79,55 +75,41 @@ func TestDamagedMessage(t *testing.T) {
 	}
 }
 
-// A warned is a task that keeps the warnings of its source.
-type warned struct {
-	reading.Task
-	warnings chan error
+// readOrders reads s.eu to its end.
+func readOrders(t *testing.T, source *jetstream.Source[spout.Spout]) error {
+	return read(t, open(t, source.Subjects("s.eu").Ends(), 0, 1), bolttest.NewEmitter("data"), -1)
 }
 
-func (w warned) Warn(_ string, cause error) { w.warnings <- cause }
-
-// readWarned reads s.eu to its end, and counts the warnings.
-func readWarned(t *testing.T, nc *nats.Conn) (out *bolttest.Emitter, warnings int, err error) {
-	s := open(t, jetstream.Spout(nc, "s", jetstream.Data).Subjects("s.eu").Ends(), 0, 1)
-	task := warned{reading.TaskOf(t.Context()), make(chan error, 10)}
-	ctx, cancel := context.WithTimeout(reading.WithTask(t.Context(), task), time.Minute)
-	defer cancel()
-	out = bolttest.NewEmitter("data")
-	for ctx.Err() == nil && (err == nil || errors.Is(err, spout.ErrIdle)) {
-		time.Sleep(time.Millisecond)
-		err = s.Next(ctx, out)
-	}
-	return out, len(task.warnings), err
-}
-
-// A server cuts a file off where it cannot read on. What it has cut before the source began is warned of.
+// A server cuts a file off where it cannot read on. The holes that this leaves are not taken for deleted messages.
 func TestServerReportsLoss(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]struct {
-		damage natstest.Damage
-		killed bool
-	}{
-		"at its start": {natstest.FlipData, true},
-		"at a read":    {natstest.FlipLength, false},
-		"healthy":      {nil, true},
-	} {
+	for name, damage := range map[string]natstest.Damage{"damaged": natstest.FlipData, "deleted": nil} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			dir := storedOrders(t)
-			if c.damage != nil {
-				natstest.Spoil(t, dir, "s", "order-050", c.damage)
+			dir := t.TempDir()
+			url, stop := serve(t, dir, 0)
+			_, js := connect(t, url)
+			// This limit makes the files small.
+			s := must.Get(js.CreateStream(t.Context(), natsjs.StreamConfig{Name: "s", Subjects: []string{"s.>"}, MaxBytes: 120 << 10}))
+			for i := range orders {
+				must.Get(js.Publish(t.Context(), "s.eu", fmt.Appendf(nil, "order-%03d%900s", i, "")))
 			}
-			if c.killed {
-				natstest.ForgetIndex(t, dir, "s")
+			if damage == nil {
+				must.Do(t, s.DeleteMsg(t.Context(), 11))
 			}
-			url, _ := serve(t, dir, 0)
+			stop()
+			if damage != nil {
+				natstest.Spoil(t, dir, "s", "order-010", damage)
+			}
+			natstest.ForgetIndex(t, dir, "s")
+			url, _ = serve(t, dir, 0)
 			nc, _ := connect(t, url)
-			out, warnings, err := readWarned(t, nc)
-			loud := warnings > 0 || errors.Is(err, jetstream.ErrChanged)
-			whole := err == io.EOF && len(out.Encoded("")) == orders
-			if healthy := c.damage == nil; loud == healthy || whole != healthy {
-				t.Errorf("%d orders, %d warnings, and %v", len(out.Encoded("")), warnings, err)
+			err := readOrders(t, jetstream.Spout(nc, "s", jetstream.Data))
+			if errors.As(err, new(*jetstream.MissingError)) != (damage != nil) || damage == nil && err != io.EOF {
+				t.Errorf("error %v", err)
+			}
+			if err := readOrders(t, jetstream.Spout(nc, "s", jetstream.Data).AllowGaps()); err != io.EOF {
+				t.Errorf("with AllowGaps: error %v", err)
 			}
 		})
 	}
@@ -155,8 +137,8 @@ func TestLimitsBeforeKillAreNoLoss(t *testing.T) {
 
 	url, _ = serve(t, killed, 0)
 	nc, _ := connect(t, url)
-	if _, warnings, err := readWarned(t, nc); err != io.EOF || warnings > 0 {
-		t.Errorf("%d warnings, and %v", warnings, err)
+	if err := readOrders(t, jetstream.Spout(nc, "s", jetstream.Data)); err != io.EOF {
+		t.Error(err)
 	}
 }
 

@@ -17,7 +17,8 @@ import (
 	"github.com/askback/askback/stream"
 )
 
-// A deployment runs programs that read subject s.a and publish, with two tasks, to a work queue that has another publisher.
+// A deployment runs programs that read subject s.a and publish, with two tasks, to a stream that has another
+// publisher, and that a reader purges.
 type deployment struct {
 	*testing.T
 	store, log string
@@ -85,12 +86,12 @@ func (d *deployment) pause(prefix string, from, to int) {
 	d.serve()
 }
 
-func TestDeployOnWorkQueue(t *testing.T) {
+func TestDeployOnAPurgedStream(t *testing.T) {
 	t.Parallel()
 	d := &deployment{T: t, store: t.TempDir(), log: t.TempDir()}
 	d.serve()
 	must.Get(d.js.CreateStream(t.Context(), natsjs.StreamConfig{Name: "s", Subjects: []string{"s.>"}}))
-	must.Get(d.js.CreateStream(t.Context(), natsjs.StreamConfig{Name: "out", Retention: natsjs.WorkQueuePolicy}))
+	must.Get(d.js.CreateStream(t.Context(), natsjs.StreamConfig{Name: "out"}))
 	alternate(t, d.js, 1, 100)
 	must.Do(t, d.run("old", 50, true))
 	d.pause("old", 1, 100)

@@ -40,7 +40,7 @@
 // Each task has an ephemeral consumer without acknowledgements, on any replica, which keeps to
 // max_request_batch and the stream's consumer_limits. It accounts for every sequence number that
 // is not delivered: one whose message is gone is a MissingError. Messages that were gone before the
-// source began are no loss, but a task warns if the server reports that its disk has lost some. On a
+// source began are no loss, unless they leave holes and the server reports that its disk has lost data. On a
 // stream whose limits are removing messages it begins with the oldest that it can get. It asks only
 // the stream's leader, since a mirror may answer a direct get.
 //
@@ -70,6 +70,10 @@
 // This needs a strategy that keeps message ids. Under ack, or with AtLeastOnce, the sink skips no
 // tuple, and adds neither of the two headers below. It reads back only its last message, to notice a loss.
 //
+// On a stream without replicas, a message that follows one in flight also has Nats-Expected-Last-Msg-Id. So many
+// messages of a subject can be in flight, and none overtakes another. A message without an id, or on a replicated
+// stream, waits for the acknowledgement of the previous one of its subject.
+//
 // The header Askback-Tuple names the run and the tuple of a message, and the checksum of its channel
 // there. A task fails if its own tuples have another one. It reads the stream back
 // when it is restored in a new process, and when half the duplicate window has passed since its
@@ -81,7 +85,7 @@
 // ("words/split.0>out.1#42/…"), unless the message has an ID. It covers the messages that are on
 // their way while a task reads, if they arrive within half the duplicate window.
 //
-// Messages may be gone before a task reads them back, or the user may not read them. A task that
+// Limits or a purge may remove messages before a task reads them back. A task that
 // restarts within its process still knows what it has published, and so does a local run after a
 // drain. Any other counts on half the duplicate window, from its last snapshot on. It does not if
 // the messages are gone and the server has restarted or the leader has changed. A later tuple is
@@ -100,13 +104,12 @@
 // of its sink from a job that began later. Of two that began from savepoints, the workers' clocks
 // tell which that is. The only publisher of a stream has no gaps, and reads nothing.
 //
-// What precedes its first message after a savepoint or a restart it reads in full, and warns if it finds
-// an earlier job there. Of more than 65,536 messages it waits only for those on the subject of that one. A goroutine
-// reads the others, a fifth of the time, and warns of any other job. Snapshots note how far it has come.
+// What precedes its first message after a savepoint or a restart it reads in full, and fails if it finds an earlier
+// job there. Of more than 65,536 messages it waits only for those on the subject of that one. A goroutine reads the
+// others, a fifth of the time. Snapshots note how far it has come, and a savepoint waits 2 seconds for it.
 //
 // Each other look reads up to 16 messages, fewer if they are above 256 KiB. If there are more, these are
-// evenly spread, and the task also reads four in a row on the subject of its latest message. A user
-// who may not read costs each incarnation a wait of two seconds, and no error.
+// evenly spread, and the task also reads four in a row on the subject of its latest message.
 //
 // # Invalid messages
 //
@@ -132,9 +135,9 @@
 // in different processes decide them each for itself.
 //
 // Of the holes that a stream had when the source began only the number is kept. A message that is
-// lost among them is noticed at the last of them, after later messages were emitted. If there are
-// more than a million, and From or Since begins behind the stream's first message, each hole is a
-// MissingError.
+// lost among them is noticed at the last of them, after later messages were emitted. If their list
+// exceeds max_payload, at about 100,000 by default, and From or Since begins behind the stream's first
+// message, each hole is a MissingError.
 //
 // A mirror with a filter has holes for what it leaves out. A message that the mirror takes after
 // the source began, and that is deleted from its middle, is taken for such a hole; and a hole at
@@ -145,10 +148,8 @@
 // it begins just where the source goes on, the messages between are a MissingError.
 //
 // A sink stores a snapshot before its first message. One that is restored without a snapshot finds
-// where its run began by the clock, to which it allows a minute of error. If it cannot read the
-// stream back, it does not notice an earlier run's messages, and warns.
+// where its run began by the clock, to which it allows a minute of error.
 //
-// A message that the stream has dropped for its own ID leaves nothing to read back. A replay after
-// the duplicate window publishes it. So such a replay reads the ids of the window before its snapshot,
-// and warns when it meets one of them, or if they are gone or more than 32,768.
+// A message that the stream has dropped for its own ID leaves nothing to read back. So a replay after the duplicate
+// window reads the ids of the window before its snapshot, up to 32,768, and skips the messages that repeat them.
 package jetstream

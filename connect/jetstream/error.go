@@ -61,6 +61,7 @@ func (e *RejectedError) Unwrap() error { return e.Err }
 // Codes of the server's errors that the client library has no name for.
 const (
 	codeWrongStream = 10060
+	codeWrongLastID = 10070
 	codeStoreFailed = 10077 // a full stream that discards new messages, among others
 	codeInProcess   = 10158 // an earlier try of the same message is being stored
 )

@@ -86,8 +86,6 @@ type actor struct {
 	g     *stage
 	input string
 	given bool // its messages have IDs of their own
-
-	notices []string
 }
 
 // task begins an incarnation, with a snapshot or without.
@@ -102,7 +100,7 @@ func (g *stage) task(index int, incarnation msgid.Incarnation, snapshot ...[]byt
 	if len(snapshot) > 0 {
 		ctx.Who.Run = 0
 	}
-	check(g, a.Prepare(noticing{ctx, &a.notices}))
+	check(g, a.Prepare(ctx))
 	for _, data := range snapshot {
 		check(g, a.Restore(data))
 	}
@@ -293,6 +291,7 @@ func TestExactBeyondTheWindow(t *testing.T) {
 		g.took(12)
 	})
 	onStage(t, "a work queue that nobody has read", workQueue, func(g *stage) {
+		g.config.RiskDuplicates = true
 		g.task(0, 1).write(1, 9)
 		time.Sleep(beyond)
 		g.task(0, 2).write(1, 12)
@@ -377,7 +376,8 @@ func TestExactBeyondTheWindow(t *testing.T) {
 			g.Errorf("another operator's snapshot: error %v", err)
 		}
 	})
-	onStage(t, "the stream is made anew", nil, func(g *stage) {
+	onStage(t, "the stream is made anew under the log of release 0.4", nil, func(g *stage) {
+		g.rules = rules.Eighth
 		a := g.task(0, 1)
 		data := a.write(1, 3).snapshot()
 		time.Sleep(time.Second)
@@ -424,6 +424,9 @@ func TestUnsureBeyondTheWindow(t *testing.T) {
 		"max_msgs_per_subject": func(c *jetstream.StreamConfig) { c.MaxMsgsPerSubject = 1 },
 	} {
 		onStage(t, name, edit, func(g *stage) {
+			if name == "interest" { // the present rules refuse that stream
+				g.rules = rules.Eighth
+			}
 			data := crashed(g)
 			a := g.task(0, 2, data).write(4, 10) // within the window
 			time.Sleep(beyond)
@@ -435,20 +438,20 @@ func TestUnsureBeyondTheWindow(t *testing.T) {
 			g.task(0, 4, data).write(4, 12)
 		})
 	}
-	onStage(t, "the doubt outlasts a snapshot", workQueue, func(g *stage) {
+	onStage(t, "the doubt outlasts a snapshot", nil, func(g *stage) {
 		data := crashed(g)
 		g.consume()
 		data = g.task(0, 2, data).write(4, 5).snapshot()
 		time.Sleep(beyond)
 		g.task(0, 3, data).unsure(6, "have been removed")
 	})
-	onStage(t, "a server that starts has forgotten what is gone", workQueue, func(g *stage) {
+	onStage(t, "a server that starts has forgotten what is gone", nil, func(g *stage) {
 		data := crashed(g)
 		g.consume()
 		g.start()
 		g.task(0, 2, data).unsure(4, "have been removed")
 	})
-	onStage(t, "nothing was published after the snapshot", workQueue, func(g *stage) {
+	onStage(t, "nothing was published after the snapshot", nil, func(g *stage) {
 		one, other := g.task(0, 1).write(1, 3), g.task(1, 1).write(1, 3)
 		snapshots := [][]byte{one.snapshot(), other.snapshot()}
 		time.Sleep(beyond)
@@ -459,7 +462,7 @@ func TestUnsureBeyondTheWindow(t *testing.T) {
 		}
 		g.took(10)
 	})
-	onStage(t, "a task that restarts in its process knows what it has published", workQueue, func(g *stage) {
+	onStage(t, "a task that restarts in its process knows what it has published", nil, func(g *stage) {
 		g.factory = newRun()
 		a := g.task(0, 1)
 		data := a.write(1, 3).snapshot()
@@ -471,7 +474,7 @@ func TestUnsureBeyondTheWindow(t *testing.T) {
 		g.task(0, 2, data).write(4, 10)
 		g.took(13)
 	})
-	onStage(t, "an idle task goes on, a zombie does not", workQueue, func(g *stage) {
+	onStage(t, "an idle task goes on, a zombie does not", nil, func(g *stage) {
 		g.factory = newRun()
 		a := g.task(0, 1)
 		data := a.write(1, 3).snapshot()
@@ -486,7 +489,7 @@ func TestUnsureBeyondTheWindow(t *testing.T) {
 		a.write(5, 5)
 		g.took(11)
 	})
-	onStage(t, "answers are lost, and the messages consumed", workQueue, func(g *stage) {
+	onStage(t, "answers are lost, and the messages consumed", nil, func(g *stage) {
 		g.others(1)
 		a := g.task(0, 1)
 		g.others(1)
@@ -494,7 +497,8 @@ func TestUnsureBeyondTheWindow(t *testing.T) {
 		a.unsure(4, "have been removed")
 		g.took(6)
 	})
-	onStage(t, "no permission to read", nil, func(g *stage) {
+	onStage(t, "no permission to read, in the log of release 0.4", nil, func(g *stage) {
+		g.rules = rules.Eighth
 		data := crashed(g)
 		g.start("$JS.API.STREAM.MSG.GET.>")
 		data = g.task(0, 2, data).write(4, 5).snapshot() // within the window

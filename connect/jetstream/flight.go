@@ -36,34 +36,29 @@ func (s *publisher) publish(ctx context.Context, id msgid.ID, msg Message) error
 		return nil
 	}
 	s.noteRollup(&m)
-	before, most := s.mayStay(&m), s.InFlight-1
-	if m.alone {
-		before, most = 0, 0
-	}
-	for ; before < len(s.pending); before = s.mayStay(&m) { // a resend may leave earlier messages than it takes
-		if err := s.settle(ctx, before); err != nil {
-			return err
-		}
+	linked, err := s.awaitTurn(ctx, &m)
+	if err != nil {
+		return err
 	}
 	if !s.AtLeastOnce {
 		start := s.ledger.Start
 		if send, err := s.admit(ctx, &m); !send {
-			if err == nil {
-				s.Skipped(m.check)
-				s.warnOvertaken(&m, s.pending)
-				s.noteStored(&m, 0, true)
-			}
 			return err
 		}
 		if s.ledger.Start != start {
 			s.label(&m, msg.ID)
 		}
 	}
+	s.noteRepeat(&m)
+	m.link(linked, s.pending)
 	if s.send(&m); faultOfMessage(m.err) {
 		return s.rejected(&m, m.err) // nothing was sent
 	}
 	s.pending = append(s.pending, m)
-	return s.settle(ctx, most)
+	if m.alone {
+		return s.settle(ctx, 0)
+	}
+	return s.settle(ctx, s.InFlight-1)
 }
 
 // once leaves the tries to the sink, which keeps the order.
@@ -71,7 +66,7 @@ var once = jetstream.WithRetryAttempts(0)
 
 // send publishes a message. A connection that is away would keep it, for however long.
 func (s *publisher) send(m *outgoing) {
-	m.ack, m.fail, m.left, m.sent = nil, nil, false, s.now()
+	m.ack, m.fail, m.acked, m.left, m.sent = nil, nil, nil, false, s.now()
 	if s.Conn.IsReconnecting() {
 		m.err = errAway
 		return
@@ -82,15 +77,16 @@ func (s *publisher) send(m *outgoing) {
 	}
 }
 
-// settle takes acknowledgements, in order, and waits until at most so many messages are without. A failure, or
-// silence, has all that is pending sent again, after a pause. It returns an outage when Timeout has passed, and ctx's error
-// when that has ended.
+// settle takes acknowledgements, in order, and waits until at most so many messages are without, and none is held.
+// A failure, or silence, has all that is pending sent again, after a pause. It returns an outage when Timeout has
+// passed, and ctx's error when that has ended.
 func (s *publisher) settle(ctx context.Context, most int) error {
 	s.heard = time.Now()
 	pauses := newPauses()
 	for len(s.pending) > 0 {
+		s.release()
 		m := &s.pending[0]
-		ack, err := s.answer(ctx, m, len(s.pending) > most)
+		ack, err := s.answer(ctx, m, len(s.pending) > most || s.held > 0)
 		if ack != nil {
 			if err = s.acknowledged(m, ack); err == nil {
 				s.pending[0] = outgoing{}
@@ -103,6 +99,8 @@ func (s *publisher) settle(ctx context.Context, most int) error {
 		switch {
 		case err == nil:
 			return nil
+		case m.broken():
+			err = s.mend(ctx)
 		case faultOfMessage(err) && m.alone:
 			err = s.rejected(m, err)
 			s.pending = s.pending[:0]
@@ -126,6 +124,9 @@ func (s *publisher) settle(ctx context.Context, most int) error {
 func (s *publisher) answer(ctx context.Context, m *outgoing, wait bool) (*jetstream.PubAck, error) {
 	if m.err != nil {
 		return nil, m.err
+	}
+	if m.acked != nil {
+		return m.acked, nil
 	}
 	select {
 	case ack := <-m.ack:
@@ -161,21 +162,18 @@ func (s *publisher) acknowledged(m *outgoing, ack *jetstream.PubAck) error {
 		return fmt.Errorf("%w: the stream has the same message of an earlier run of %s: wait until its duplicate window has passed, or choose another name",
 			bolt.ErrOutputExists, s.task.Topology)
 	default:
-		s.checkPrompt(ack)
 		s.watch.acknowledged(m, ack, s.ledger.Seen)
 		s.ledger.acknowledged(m, ack, s.remembers(m.sent))
 	}
 	if !ack.Duplicate {
 		s.noteTaken(ack.Sequence)
-	}
-	if !ack.Duplicate || !m.given { // else it may be the place of another tuple
-		s.noteStored(m, ack.Sequence, ack.Duplicate)
+		s.chain.stored(m)
 	}
 	s.heard = time.Now()
 	return nil
 }
 
-// harvest takes the answers that have come, and stops waiting for the others.
+// harvest takes the answers that have come, stops waiting for the others, and holds all that is still pending.
 func (s *publisher) harvest() (fatal error) {
 	left := s.pending[:0]
 	for _, m := range s.pending {
@@ -184,16 +182,12 @@ func (s *publisher) harvest() (fatal error) {
 		switch refused := errors.As(err, &api) && api.ErrorCode != codeInProcess || errors.Is(err, jetstream.ErrNoStreamResponse); {
 		case ack != nil:
 			if m.err = s.acknowledged(&m, ack); m.err == nil {
-				s.warnOvertaken(&m, left)
 				continue
 			}
 			fatal = m.err
 		case m.left && !refused:
-			if s.warnOvertaken(&m, left); !s.AtLeastOnce {
+			if !s.AtLeastOnce {
 				s.ledger.unanswered(&m)
-			}
-			if !s.AtLeastOnce && s.outlasts(s.now()) {
-				s.warnLate()
 			}
 		case m.left && api != nil && api.ErrorCode == codeStoreFailed: // a full stream looks for a duplicate first
 			s.ledger.absent(m.id)
@@ -204,11 +198,23 @@ func (s *publisher) harvest() (fatal error) {
 		left = append(left, m)
 	}
 	clear(s.pending[len(left):])
-	s.pending = left
+	s.pending, s.held = left, len(left)
 	return fatal
 }
 
-// resend sends again, in order, what is pending and is not in the stream.
+// mend follows a broken link. The stream works, so the answers to the other messages are worth waiting for.
+func (s *publisher) mend(ctx context.Context) error {
+	s.shorten()
+	// The stream answers in order, so the last answer follows all others.
+	last := &s.pending[len(s.pending)-s.held-1]
+	last.acked, _ = s.answer(ctx, last, true)
+	if err := s.harvest(); err != nil || s.AtLeastOnce || len(s.ledger.Unanswered) == 0 {
+		return err
+	}
+	return s.resend(ctx)
+}
+
+// resend leaves pending what is not in the stream, for settle to send it again.
 func (s *publisher) resend(ctx context.Context) error {
 	if err := s.harvest(); err != nil || len(s.pending) == 0 {
 		return err
@@ -224,18 +230,8 @@ func (s *publisher) resend(ctx context.Context) error {
 		}
 		before := len(s.pending)
 		s.pending = slices.DeleteFunc(s.pending, func(m outgoing) bool { return s.ledger.Stored.Contains(m.id) })
-		if len(s.pending) < before {
+		if s.held = len(s.pending); s.held < before {
 			s.heard = time.Now()
-		}
-	}
-	for i := range s.pending {
-		m := &s.pending[i]
-		if err := s.vouch(m); err != nil {
-			m.err = err
-			return nil
-		}
-		if s.send(m); m.err != nil {
-			return nil // the others keep their errors: not before those that come first
 		}
 	}
 	return nil

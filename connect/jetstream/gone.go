@@ -78,7 +78,7 @@ func (t *task) passGone(ctx context.Context) (lost []string, err error) {
 		lost = append(lost, fmt.Sprintf("%d of the messages %d to %d of stream %s", s.holes-known, at.next, last, t.stream))
 	}
 	moved := lost != nil
-	if n := info.State.NumDeleted; s.holes == 0 && n > listedHoles && at.next <= last {
+	if n := info.State.NumDeleted; s.holes == 0 && !leader.canListHoles(&info.State) && at.next <= last {
 		lost = append(lost, fmt.Sprintf("perhaps some of the messages %d to %d of stream %s, whose %d holes are too many to list: "+
 			"if it fails for them, restore with AllowGaps", at.next, last, t.stream, n))
 	}

@@ -3,6 +3,7 @@ package jetstream
 import (
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -42,6 +43,10 @@ func TestHeadersThatDoNotTravel(t *testing.T) {
 		for seq := range uint64(2 * len(headers)) {
 			m, err := g.stream().GetMsg(g.Context(), seq+2)
 			check(g, err)
+			// The sink adds this one to keep the order.
+			if strings.HasPrefix(m.Header.Get("Nats-Expected-Last-Msg-Id"), a.task.Topology+"/") {
+				m.Header.Del("Nats-Expected-Last-Msg-Id")
+			}
 			if got := slices.Sorted(maps.Keys(m.Header)); !slices.Equal(got, []string{markHeader, "Kind", "Nats-Expected-Stream", "Nats-Msg-Id"}) {
 				g.Errorf("message %d has %q", m.Sequence, got)
 			}

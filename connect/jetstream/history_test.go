@@ -36,7 +36,7 @@ func (c *counter) Next(_ context.Context, out func(int)) error {
 }
 
 // publishUpTo runs a job until it has read the numbers below a limit, and drains it.
-func publishUpTo(t *testing.T, c SinkConfig, dir, prefix string, limit numbers, ownIDs bool) error {
+func publishUpTo(t *testing.T, c SinkConfig, dir, prefix string, limit numbers, ownIDs bool, more ...askback.Option) error {
 	top, read := stream.New("copy"), make(chan struct{})
 	drain := sync.OnceFunc(func() { close(read) })
 	if limit == 0 {
@@ -53,7 +53,7 @@ func publishUpTo(t *testing.T, c SinkConfig, dir, prefix string, limit numbers, 
 		}
 		return m
 	}))
-	_, err := askback.Run(t.Context(), top, askback.WithDir(dir), askback.WithDrain(read, time.Minute))
+	_, err := askback.Run(t.Context(), top, append(more, askback.WithDir(dir), askback.WithDrain(read, time.Minute))...)
 	return err
 }
 
@@ -117,12 +117,4 @@ func TestRemedyWithoutAValue(t *testing.T) {
 	if got, want := strings.Join(messages(t, js, c), " "), "a0 a1 a2 a3 b2 b3 b4"; got != want {
 		t.Errorf("the stream has %s, want %s", got, want)
 	}
-}
-
-func TestWorkQueueIsARisk(t *testing.T) {
-	onStage(t, "declared, or warned of", workQueue, func(g *stage) {
-		g.task(0, 1).warns("RiskDuplicates")
-		g.config.RiskDuplicates = true
-		g.task(0, 1).warns("")
-	})
 }

@@ -44,6 +44,7 @@ type ledger struct {
 	Server string // names the memory in which the stream keeps ids, as of Sure; see memoryOf
 
 	Last    uint64  `json:",omitempty"` // the sequence number of its last message; see witness
+	LastBy  instant `json:",omitempty"` // that message was stored then at the latest; 0: unknown
 	Replays instant `json:",omitempty"` // Sure before a crash, while its replay may last; see pastIDs
 	Relic   relic   `json:",omitzero"`  // under AtLeastOnce, in the place of Last
 

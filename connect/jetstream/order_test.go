@@ -1,15 +1,23 @@
 package jetstream
 
 import (
+	"context"
 	"crypto/rand"
 	"fmt"
-	"slices"
+	"strconv"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/askback/askback"
+	"github.com/askback/askback/format"
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/suite"
+	"github.com/askback/askback/stream"
 	"github.com/askback/askback/tuple"
 )
 
@@ -35,12 +43,12 @@ func (s *missesFirst) PublishMsgAsync(m *nats.Msg, opts ...jetstream.PublishOpt)
 func TestSubjectKeepsItsOrder(t *testing.T) {
 	nc, js := embedded(t)
 	for _, c := range []struct {
-		ordered bool
-		keeps   int64
-		want    []string
-	}{{true, 0, []string{"b1", "a1", "a2"}}, {false, 1, []string{"b1", "a2"}}, {false, 0, []string{"b1", "a2", "a1"}}} {
+		unordered bool
+		keeps     int64
+		want      []string
+	}{{false, 0, []string{"a1", "b1", "a2"}}, {true, 1, []string{"b1", "a2"}}, {true, 0, []string{"b1", "a2", "a1"}}} {
 		config := newStream(t, nc, js, func(s *jetstream.StreamConfig) { s.MaxMsgsPerSubject = c.keeps })
-		config.Ordered = c.ordered
+		config.Unordered = c.unordered
 		s := begin(t, config, 1)
 		s.js, s.run.resendAfter = &missesFirst{JetStream: s.js}, 20*time.Millisecond
 		s.message = func(t tuple.Tuple) Message {
@@ -52,9 +60,6 @@ func TestSubjectKeepsItsOrder(t *testing.T) {
 		}
 		check(t, s.Finish(t.Context(), nil))
 		has(t, js, config, c.want...)
-		if overtaken := slices.Index(c.want, "a2") < slices.Index(c.want, "a1"); s.warned != overtaken {
-			t.Errorf("%+v: warned: %t", c, s.warned)
-		}
 	}
 }
 
@@ -92,34 +97,118 @@ func TestRollupRemovesNoLaterMessage(t *testing.T) {
 	}
 }
 
-func TestWarnsOfOvertakingWithoutAnAnswer(t *testing.T) {
+// Many messages of a subject are in flight, unless the stream is replicated.
+func TestOrderWithoutAnAnswer(t *testing.T) {
 	nc, js := embedded(t)
-	config := newStream(t, nc, js, nil)
-	s := begin(t, config, 1)
-	s.js, s.run.resendAfter = &missesFirst{JetStream: s.js, mute: true}, 20*time.Millisecond
-	publish(t, s, 1, "a1")
-	publish(t, s, 2, "a2")
-	check(t, s.Finish(t.Context(), nil))
-	if has(t, js, config, "a2", "a1"); !s.warned {
-		t.Error("no warning")
+	for links, inFlight := range map[bool]int{true: 3, false: 1} {
+		config := newStream(t, nc, js, nil)
+		s := begin(t, config, 1)
+		s.js, s.chain.allowed = &missesFirst{JetStream: s.js, mute: true}, links
+		s.run.resendAfter = 20 * time.Millisecond
+		for i, value := range []string{"a1", "a2", "a3"} {
+			publish(t, s, i+1, value)
+		}
+		if len(s.pending) > inFlight || links && len(s.pending) < inFlight {
+			t.Errorf("links: %t; %d messages are in flight", links, len(s.pending))
+		}
+		check(t, s.Finish(t.Context(), nil))
+		has(t, js, config, "a1", "a2", "a3")
 	}
 }
 
-// The next incarnation finds a gap by the duplicate window, or by reading back.
-func TestWarnsOfOvertakingAfterAKill(t *testing.T) {
-	for _, pause := range []time.Duration{0, beyond} {
-		for _, gap := range []bool{false, true} {
-			onStage(t, fmt.Sprint(pause, gap), nil, func(g *stage) {
-				first := g.task(0, 1).write(1, 1)
-				if !gap {
-					first.write(2, 2)
-				}
-				first.write(3, 3)
-				time.Sleep(pause)
-				if warned := g.task(0, 2).write(1, 4).warned; warned != gap {
-					g.Errorf("warned: %t", warned)
-				}
-			})
-		}
+// A link to a message that the stream drops for its ID would hold.
+func TestOrderWithARepeatedID(t *testing.T) {
+	nc, js := embedded(t)
+	config := newStream(t, nc, js, nil)
+	s := begin(t, config, 1)
+	s.js, s.run.resendAfter = &missesFirst{JetStream: s.js}, 20*time.Millisecond
+	s.message = func(t tuple.Tuple) Message { return Message{Data: t.Bytes(0), ID: t.String(0)} }
+	for i, value := range []string{"x", "y", "a1", "y", "a2"} {
+		publish(t, s, i+1, value)
 	}
+	check(t, s.Finish(t.Context(), nil))
+	has(t, js, config, "x", "y", "a1", "a2")
+}
+
+// A link never makes a message too large.
+func TestOrderAtTheSizeLimit(t *testing.T) {
+	nc, js := embedded(t)
+	config := newStream(t, nc, js, func(s *jetstream.StreamConfig) { s.MaxMsgSize = 1000 })
+	s := begin(t, config, 1)
+	s.js, s.run.resendAfter = &missesFirst{JetStream: s.js}, 20*time.Millisecond
+	publish(t, s, 1, "a1")
+	large := strings.Repeat("x", 990-s.pending[0].size)
+	publish(t, s, 2, large)
+	check(t, s.Finish(t.Context(), nil))
+	has(t, js, config, "a1", large)
+}
+
+// The tasks break each other's chains. All values arrive in order although no snapshot is taken.
+func TestOrderOnASharedStream(t *testing.T) {
+	const values, subjects = 3000, 6
+	nc, js := embedded(t)
+	in, out := newStream(t, nc, js, nil), newStream(t, nc, js, nil)
+	for n := range values {
+		must.Get(js.PublishAsync(in.Subject, fmt.Append(nil, n)))
+	}
+	top := stream.New("shared")
+	numbers := stream.From(top, "in", Read(Messages(nc, in.Stream), format.JSON[int]())).Parallel(1)
+	stream.To(numbers, "out", Sink(out, func(n int) Message {
+		return Message{Subject: fmt.Sprint(out.Subject, ".", n%subjects), Data: fmt.Append(nil, n)}
+	})).Parallel(3)
+	ctx, stop := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer stop()
+	running.Go(func() { _, _ = askback.Run(ctx, top, askback.WithSnapshotEvery(time.Hour)) })
+	target := must.Get(js.Stream(t.Context(), out.Stream))
+	if !suite.Eventually(10*time.Millisecond, func() bool { return must.Get(target.Info(ctx)).State.Msgs >= values }) {
+		t.Fatalf("the stream has %d messages", target.CachedInfo().State.Msgs)
+	}
+	var next [subjects]int
+	for _, text := range messages(t, js, out) {
+		n := must.Get(strconv.Atoi(text))
+		if n/subjects != next[n%subjects] {
+			t.Fatalf("value %d is number %d of its subject", n, next[n%subjects])
+		}
+		next[n%subjects]++
+	}
+}
+
+// holding sends its messages only when it is told to.
+type holding struct {
+	jetstream.JetStream
+	sends []func()
+}
+
+func (h *holding) PublishMsgAsync(m *nats.Msg, opts ...jetstream.PublishOpt) (jetstream.PubAckFuture, error) {
+	f := future{acks: make(chan *jetstream.PubAck, 1), errs: make(chan error, 1)}
+	h.sends = append(h.sends, func() {
+		sent := must.Get(h.JetStream.PublishMsgAsync(m, opts...))
+		select {
+		case ack := <-sent.Ok():
+			f.acks <- ack
+		case err := <-sent.Err():
+			f.errs <- err
+		}
+	})
+	return f, nil
+}
+
+func TestIdleTaskMendsABrokenChain(t *testing.T) {
+	nc, js := embedded(t)
+	config := newStream(t, nc, js, nil)
+	s := begin(t, config, 1)
+	h := &holding{JetStream: s.js}
+	s.js = h
+	for i, value := range []string{"a1", "a2", "a3"} {
+		publish(t, s, i+1, value)
+	}
+	s.js = h.JetStream
+	for _, send := range h.sends {
+		send()
+		must.Get(js.Publish(t.Context(), config.Subject, []byte("other")))
+	}
+	check(t, s.settleLinks(t.Context()))
+	has(t, js, config, "a1", "other", "other", "other", "a2", "a3")
 }

@@ -26,11 +26,20 @@ type outgoing struct {
 	given bool         // its Nats-Msg-Id is not the sink's
 	alone bool         // nothing else is in flight, so its tuple can fail by itself
 
-	sent instant
-	ack  <-chan *jetstream.PubAck
-	fail <-chan error
-	err  error // why it was not sent, or what has come instead of an acknowledgement
-	left bool  // it was handed to the connection
+	// These are for its order; see order.go.
+	msgID   string
+	idHash  uint64 // of msgID, if that is given
+	size    int    // without a link
+	expects bool   // it has a Nats-Expected-Last-Msg-Id of its own
+	repeats bool   // see noteRepeat
+	links   int    // how many messages its chain has before it
+
+	sent  instant
+	ack   <-chan *jetstream.PubAck
+	fail  <-chan error
+	acked *jetstream.PubAck // has come, and is yet to be taken
+	err   error             // why it was not sent, or what has come instead of an acknowledgement
+	left  bool              // it was handed to the connection
 }
 
 // maxSubject leaves room for the rest of a line of the protocol. A server closes the connection at
@@ -102,7 +111,8 @@ func (s *publisher) compose(id msgid.ID, msg Message) (m outgoing, err error) {
 		m.Header = nats.Header{}
 	}
 	s.label(&m, msg.ID)
-	if size := headerSize(m.Header); size > maxHeader || s.maxSize > 0 && size+len(m.Data) > s.maxSize {
+	_, m.expects = header[jetstream.ExpectedLastMsgIDHeader]
+	if m.size-len(m.Data) > maxHeader || s.maxSize > 0 && m.size > s.maxSize {
 		m.alone = true // the server decides: the limit may have been raised
 	}
 	return m, nil
@@ -130,6 +140,7 @@ func (s *publisher) label(m *outgoing, given string) {
 	if values[1] != "" {
 		m.Header[jetstream.MsgIDHeader] = values[1:2:2]
 	}
+	m.msgID, m.size = values[1], headerSize(m.Header)+len(m.Data)
 }
 
 // messageID is the Nats-Msg-Id of a tuple's message. It names no run, so that a run which repeats an

@@ -93,7 +93,7 @@ func (t *task) Seek(position []byte) error {
 	if err != nil {
 		return err
 	}
-	t.span, t.cursor, t.batch, t.chosen = of, at, batch{}, false
+	t.span, t.cursor, t.batch = of, at, batch{}
 	t.units.Add(at.storedUnits)
 	return t.Close() // a reader that went on from elsewhere
 }

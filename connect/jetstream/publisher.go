@@ -39,36 +39,33 @@ type publisher struct {
 	origin   origin // of its messages
 	cut      cut    // of the savepoint, while the task is pending or unproven
 	unproven bool   // it has taken over, and is yet to see that no other job has published since the cut
+	again    bool   // it has begun with --write-again
 	left     bool   // a savepoint was taken since its last message
-	failed   error  // it has read a message of a later plan, or of another tuple than its own
+	failed   error  // why it must not go on, as when it has read a message of a later plan
 	recent   sink.Recent
 	watch    watch
 	sweep    sweep
 	witness  witness
 	past     pastIDs
-	told     map[string]bool // see noticeOnce
 
 	prepared    bolt.Context // until the stream is checked
-	checked     bool         // it was, and was fit
 	unrecovered []byte       // the snapshot of a task that is away
 
 	leader  *streamLeader
 	js      jetstream.JetStream
 	pending []outgoing // in the order of their tuples
+	held    int        // so many of the last pending messages are yet to be sent again
 	heard   time.Time  // when the sink began to wait, or last got on: Timeout counts from here
 
-	rollsUp bool                     // a message had Nats-Rollup
-	warned  bool                     // see warnOfOrder
-	highest map[msgid.Channel]uint64 // see noteStored
+	rollsUp bool // a message had Nats-Rollup
+	chain   chain
 
-	ledger     *ledger
-	signature  uint64 // see mark
-	begun      bool   // it is decided which ledger counts
-	unmarked   *unmarked
-	toldUnread bool      // see warnUnread
-	searched   instant   // when the stream was last found without its successor's messages; see lookFor
-	adopted    instant   // when it was decided: this incarnation was the newest then
-	rivalled   time.Time // until when the incarnation before may publish without having noticed this one
+	ledger    *ledger
+	signature uint64 // see mark
+	begun     bool   // it is decided which ledger counts
+	unmarked  *unmarked
+	adopted   instant   // when it was decided: this incarnation was the newest then
+	rivalled  time.Time // until when the incarnation before may publish without having noticed this one
 
 	// What the server has said last.
 	ahead       instant       // how far its clock is
@@ -170,6 +167,7 @@ func (s *publisher) Prepare(ctx bolt.Context) error {
 		s.AtLeastOnce = true
 	}
 	s.Noted(s.Moved()) // the savepoint tells where its messages begin
+	s.WhenIdle(s.settleLinks)
 	s.ledger = s.run.inherit(s.task)
 	s.leader = newStreamLeader(s.Conn, s.Domain, s.Stream)
 	s.js = s.run.publisher(s.leader)
@@ -201,11 +199,13 @@ func (s *publisher) connect(within context.Context) error {
 
 // check notes what a task must know of the stream when it begins, and refuses a subject that is not the stream's.
 func (s *publisher) check(ctx context.Context, info *jetstream.StreamInfo) error {
+	if err := s.checkReadable(ctx, info); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	s.run.firstEnd(info)
-	s.checked, s.witness.server = true, s.Conn.ConnectedServerId()
-	s.reviewSettings(&info.Config)
+	s.witness.server = s.Conn.ConnectedServerId()
 	if l := s.ledger; l.first && !l.Placed {
 		l.Placed, l.Start, l.Seen, l.Sure, l.Server = true, info.State.LastSeq, info.State.LastSeq, instantOf(info.TimeStamp), s.memoryOf(info)
 		s.server = s.Conn.ConnectedServerId()
@@ -228,7 +228,7 @@ func (s *publisher) Recover(data []byte) error {
 	switch s.Noted(true); {
 	case s.AtLeastOnce:
 		s.restoreRelic(data)
-		return nil
+		return s.witness.lost
 	case s.Pending != nil:
 		return s.restoreCut(data)
 	case s.Away():
@@ -254,7 +254,7 @@ func (s *publisher) Recover(data []byte) error {
 	if s.ledger.stale || len(s.ledger.Unanswered) > 0 {
 		_ = s.look(ctx)
 	}
-	return nil
+	return s.witness.lost // an error here leaves a drained log as it is, which --write-again needs
 }
 
 // Occupy is that of sink.Capabilities. The messages are the position, so there is nothing to commit. But the
@@ -284,7 +284,7 @@ func (s *publisher) adopt(searches bool) {
 	s.failed = cmp.Or(s.failed, s.Expect(s.ledger.Sums, skipsNothing))
 	s.watch.on = s.Moved() || s.task.Incarnation > 1 // no snapshot tells whether it has left a savepoint
 	s.watch.opens = s.watch.on
-	if left := s.ledger.Unswept; left != nil {
+	if left := s.ledger.Unswept; left != nil && s.mustReadBack() {
 		s.startSweep(*left)
 	}
 	if searches || !rules.Rules(s.task.Rules).MarksMessages() && s.task.Incarnation > 1 {
@@ -304,7 +304,8 @@ func (s *publisher) Checkpoint() ([]byte, error) {
 		return nil, err
 	}
 	if s.AtLeastOnce {
-		return s.blankLedger()
+		data, err := s.blankLedger()
+		return data, cmp.Or(s.failed, err)
 	}
 	s.begin(false)
 	if err := s.giveWay(); err != nil {
@@ -318,7 +319,8 @@ func (s *publisher) Checkpoint() ([]byte, error) {
 	s.ledger.cover()
 	s.ledger.Unswept = s.sweep.rest()
 	s.ledger.Unmarked = s.unmarked != nil && (len(s.unmarked.searched) == 0 || !rules.Rules(s.task.Rules).MarksMessages())
-	return s.current().encode()
+	data, err := s.current().encode()
+	return data, cmp.Or(s.failed, err)
 }
 
 // blankLedger is the snapshot under AtLeastOnce. It begins at the stream's end, so a later run without
@@ -327,6 +329,7 @@ func (s *publisher) Checkpoint() ([]byte, error) {
 func (s *publisher) blankLedger() ([]byte, error) {
 	info, err := s.describe(context.Background())
 	if err != nil {
+		s.failIfUnfit(err)
 		return nil, nil
 	}
 	l := ledger{Topology: s.task.Topology, Run: cmp.Or(s.task.Run, s.Run), Placed: true, Relic: s.renewRelic(info),
@@ -341,9 +344,11 @@ func (s *publisher) current() *ledger {
 	}
 	info, err := s.describe(context.Background())
 	if err != nil {
+		s.failIfUnfit(err)
 		return s.ledger
 	}
 	s.checkAtSnapshot(info)
+	s.ledger.LastBy = s.relic(info).By
 	if s.ledger.Doubt == nil {
 		s.ledger.Server, s.server = s.memoryOf(info), s.Conn.ConnectedServerId()
 	}
@@ -397,7 +402,7 @@ func (s *publisher) UnsureOfWritten() bool {
 // Finish waits for the last acknowledgements, and for the search for another job.
 func (s *publisher) Finish(ctx context.Context, _ bolt.Emitter) error {
 	if err := s.settle(ctx, 0); err != nil || s.AtLeastOnce || s.Pending != nil {
-		return err
+		return cmp.Or(err, s.failed)
 	}
 	s.searchOpening()
 	if s.failed == nil {

@@ -52,10 +52,11 @@ func (s *publisher) describe(ctx context.Context) (*jetstream.StreamInfo, error)
 	}
 	s.ahead, s.window, s.maxSize = instant(info.TimeStamp.UnixNano()-asked.UnixNano()), info.Config.Duplicates, int(info.Config.MaxMsgSize)
 	s.blockLength, s.keepsLast = blockOf(&info.State), info.Config.MaxMsgsPerSubject > 0
-	if s.checked {
-		s.reviewSettings(&info.Config)
+	s.chain.allowed, s.chain.room = !replicated(info), int(s.Conn.MaxPayload())
+	if s.maxSize > 0 {
+		s.chain.room = min(s.chain.room, s.maxSize)
 	}
-	return info, s.fits(&info.Config)
+	return info, s.checkSettings(&info.Config)
 }
 
 // memoryOf names the memory in which a stream keeps the ids of its duplicate window: the life of
@@ -102,8 +103,7 @@ func (s *publisher) admit(ctx context.Context, m *outgoing) (send bool, err erro
 	if err := s.vouch(m); err != nil {
 		return false, s.failure(ctx, m, err)
 	}
-	s.checkRepeat(ctx, m)
-	return true, nil
+	return !s.wasDropped(ctx, m), nil
 }
 
 // vouch returns ErrUnsure if the stream might take a message for the second time.
@@ -135,9 +135,6 @@ func (s *publisher) lookFor(ctx context.Context, info *jetstream.StreamInfo, m *
 		err := s.forward(ctx, m.Subject, l.Seen, info.State.LastSeq, func(found []sighting, _ uint64, _ msgid.Ranges) {
 			l.stale = s.note(found) > 0 || l.stale
 		})
-		if !s.denied && err == nil && !l.stale {
-			s.searched = instantOf(info.TimeStamp)
-		}
 		if !s.denied && (err != nil || !l.stale) {
 			return err
 		}
@@ -199,9 +196,6 @@ func (s *publisher) readBack(ctx context.Context, info *jetstream.StreamInfo) er
 		return err
 	}
 	hidden = l.read(state.LastSeq, between(l.Seen, state.LastSeq), true) || hidden // nothing, if reading is permitted
-	if hidden && l.stale {
-		s.warnUnread()
-	}
 	l.readAll(instantOf(info.TimeStamp), memory, lossy)
 	if s.server = server; silent && hidden && !s.RiskDuplicates {
 		l.Shared = true
@@ -211,12 +205,15 @@ func (s *publisher) readBack(ctx context.Context, info *jetstream.StreamInfo) er
 }
 
 // unlessDenied returns an error of reading, but only notes that it is not permitted. From then on
-// the stream looks empty.
+// the stream looks empty, and a sink that must read it back has failed.
 func (s *publisher) unlessDenied(err error) error {
-	if s.denied = errors.Is(err, errDenied); s.denied {
-		return nil
+	if s.denied = errors.Is(err, errDenied); !s.denied {
+		return err
 	}
-	return err
+	if s.mustReadBack() {
+		s.failIfUnfit(s.unreadable())
+	}
+	return nil
 }
 
 // reread reads what an earlier incarnation was not permitted to.
@@ -279,18 +276,6 @@ func (s *publisher) compare(found []sighting) {
 	}
 	s.failed = cmp.Or(s.failed, s.Expect(sums, skipsNothing))
 }
-
-// warnUnread tells, once, that the task has met messages which it cannot compare with its own.
-func (s *publisher) warnUnread() {
-	if !s.toldUnread && !s.RiskDuplicates {
-		s.toldUnread = true
-		s.Warn("jetstream: messages since the sink's snapshot are gone or may not be read, "+cannotTell,
-			"stream", s.Stream)
-	}
-}
-
-const cannotTell = "so the sink cannot notice a log that went back, a program that was changed without a drain, or a second job from its state, " +
-	"and may then publish values twice: let the stream keep its messages and the sink read them, or accept that with SinkConfig.RiskDuplicates"
 
 // clockSlack is how far the clocks of two workers may differ.
 const clockSlack = instant(time.Minute)

@@ -59,8 +59,8 @@ type reader struct {
 	bytes   int    // the most that one pull asks for
 	batches chan batch
 	wake    func() // tells the task of a batch
-	warn    func(what string, cause error)
-	checked bool // the server was asked what it has lost
+	// refusesRisks is that of the task's rules.
+	refusesRisks bool
 	// caughtUp means that the last consumer has ended only to make way for one with filters.
 	caughtUp bool
 	// unbound means that nothing has been handed over of a stream that rolls, so the reading may yet begin later; see overtaken.
@@ -78,13 +78,13 @@ type reader struct {
 	purged uint64        // those before it have been removed
 }
 
-func startReader(in *input, sp span, next, passed uint64, wake func(), warn func(string, error)) *reader {
+func startReader(in *input, sp span, next, passed uint64, wake func(), refusesRisks bool) *reader {
 	if wake == nil {
 		wake = func() {}
 	}
 	r := &reader{
 		input: in, span: sp, next: next, passed: passed, bytes: pullBytes, unbound: sp.rolls && next == sp.start,
-		batches: make(chan batch, 1), wake: wake, warn: warn, answered: time.Now(),
+		batches: make(chan batch, 1), wake: wake, refusesRisks: refusesRisks, answered: time.Now(),
 		leader: newStreamLeader(in.nc, in.domain, in.stream),
 	}
 	r.close = routine.Start(context.Background(), r.run)
@@ -177,7 +177,9 @@ func (r *reader) read(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.warnOfLoss(ctx, info)
+	if err := r.checkHoles(ctx, info); err != nil {
+		return err
+	}
 	c, err := r.consume(ctx, info, caughtUp)
 	if err != nil {
 		return err

@@ -147,8 +147,8 @@ func (s *publisher) giveWay() error {
 	if slices.ContainsFunc(found, s.yieldsTo) {
 		s.failed = s.Replaced("stream " + s.Stream)
 	}
-	if s.denied && w.n > 0 {
-		s.warnUnread()
+	if s.sweep.found.Load() {
+		s.noteOverlap()
 	}
 	if s.compare(found); err == nil {
 		w.n = 0
@@ -157,7 +157,7 @@ func (s *publisher) giveWay() error {
 }
 
 // searchOpening looks for a job that has begun to publish just before the task. If that is the one
-// to give way, it may be stopped before it notices, so the task warns.
+// to give way, it may be stopped before it notices, so this task fails too.
 func (s *publisher) searchOpening() {
 	ctx, cancel := context.WithTimeout(context.Background(), askTimeout)
 	defer cancel()
@@ -166,14 +166,20 @@ func (s *publisher) searchOpening() {
 		case s.yieldsTo(m):
 			s.failed = s.Replaced("stream " + s.Stream)
 		case s.rivals(s.origin, m):
-			s.noticeOnce(overlapWarning(s.Stream))
+			s.noteOverlap()
 		}
 	})
 }
 
-func overlapWarning(stream string) string {
-	return "another run of this job has published to stream " + stream + " at the same time, " +
-		"so it may have values twice. Stop the earlier job before you start one from its savepoint"
+// noteOverlap fails the job, unless the user has accepted duplicates.
+func (s *publisher) noteOverlap() {
+	if s.failed != nil || s.again || !s.mustReadBack() {
+		return
+	}
+	s.failed = bolt.Permanent(failure.OutputDiffers.Errorf("sink %q: %w: another run of job %q has published to "+
+		"stream %s at the same time, so that may have values twice. "+
+		"Stop that run, and start from a savepoint with --write-again %[1]s",
+		s.task.Alias.Operator, bolt.ErrOutputExists, s.Task().Job, s.Stream))
 }
 
 // maxSearched is the longest gap in which search reads the messages of all subjects.
@@ -184,7 +190,7 @@ const maxSearched = 1 << 16
 func (s *publisher) search(ctx context.Context, g *gap, subject string, see func(sighting)) error {
 	if g.to <= g.after+maxSearched {
 		subject = ">"
-	} else if !s.denied {
+	} else if !s.denied && !s.again && s.mustReadBack() {
 		s.startSweep(unswept{g.after, g.to, s.cut.Signatures})
 	}
 	return s.forward(ctx, subject, g.after, g.to, func(found []sighting, last uint64, _ msgid.Ranges) {

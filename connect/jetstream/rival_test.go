@@ -56,15 +56,21 @@ func (g *stage) from(b backup, name string, tasks int, again bool) (all []*actor
 
 func (g *stage) heir(b backup, name string, index, tasks int, again bool) *actor {
 	g.Helper()
+	a := g.entered(b, name, index, tasks, again)
+	check(g, a.Inspect(g.Context()))
+	check(g, a.TakeOver(g.Context()))
+	return a
+}
+
+// entered is a task that has its state from a savepoint, and is yet to look at the stream.
+func (g *stage) entered(b backup, name string, index, tasks int, again bool) *actor {
+	g.Helper()
 	a := &actor{publisher: newPublisher(g.config, newRun(), true), g: g, input: "in"}
 	ctx := bolttest.NewContext("sink", index, tasks)
 	ctx.Who.Job, ctx.Who.Topology, ctx.Who.Incarnation, ctx.Who.Run = ctx.Who.Topology, name, b.incarnation+1, stored.NewWriter(time.Now())
 	move := gather.Move{Begins: true, Incarnation: b.incarnation, Again: again, Probation: func() bool { return true }, Warn: func(string) {}}
-	move.Notice = func(text string) { a.notices = append(a.notices, text) }
 	check(g, a.Prepare(moving{ctx, move}))
 	check(g, a.Enter(b.left, again))
-	check(g, a.Inspect(g.Context()))
-	check(g, a.TakeOver(g.Context()))
 	return a
 }
 
@@ -107,7 +113,7 @@ func TestTwoJobs(t *testing.T) {
 		heir := g.from(g.backup(old), "next", 1, false)[0]
 		together(old, heir, 4)
 		g.ends(old.step(5, 5))
-		check(g, heir.step(5, 5))
+		g.ends(heir.step(5, 5))
 	})
 	for name, tasks := range map[string]int{"next": 3, "upgraded": 1} { // on two clusters the names may agree
 		onStage(t, "a backup from before an upgrade, as "+name, nil, func(g *stage) {
@@ -117,7 +123,7 @@ func TestTwoJobs(t *testing.T) {
 			restored := g.from(backup, name, 1, false)[0]
 			together(upgraded, restored, 1)
 			g.ends(upgraded.step(2, 2))
-			check(g, restored.step(2, 2))
+			g.ends(restored.step(2, 2))
 		})
 	}
 	onStage(t, "an upgraded job publishes before the one from a backup", nil, func(g *stage) {
@@ -219,8 +225,7 @@ func TestShortOverlap(t *testing.T) {
 	onStage(t, "after the later job has looked", nil, func(g *stage) {
 		old, heir := begin(g)
 		heir.js = &delayed{heir.js, func() { amidOthers(g, old) }}
-		check(g, heir.step(4, 4))
-		heir.warns("at the same time")
+		g.ends(heir.step(4, 4))
 	})
 	onStage(t, "after the earlier job has looked", nil, func(g *stage) {
 		old, heir := begin(g)
@@ -231,7 +236,6 @@ func TestShortOverlap(t *testing.T) {
 		_, heir := begin(g)
 		heir.js = &delayed{heir.js, func() { g.others(200) }}
 		check(g, heir.step(4, 4))
-		heir.warns("")
 	})
 }
 
@@ -256,22 +260,20 @@ func TestOverlapInALongGap(t *testing.T) {
 	}
 	onStage(t, "there is one", nil, func(g *stage) {
 		heir := begin(g, true)
-		check(g, heir.step(4, 4))
-		heir.sweep.running.Wait()
-		heir.warns("at the same time")
+		heir.write(4, 4).sweep.running.Wait()
+		g.ends(heir.snapshotError())
 	})
 	onStage(t, "there is none", nil, func(g *stage) {
 		heir := begin(g, false)
 		check(g, heir.step(4, 4))
 		heir.sweep.running.Wait()
-		heir.warns("")
+		heir.snapshot()
 	})
 	onStage(t, "the job ends before its first snapshot", nil, func(g *stage) {
 		old := g.task(0, 1).write(1, 3)
 		heir := g.from(g.backup(old), "next", 1, false)[0]
 		together(old, heir, 4)
-		check(g, heir.Finish(g.Context(), nil))
-		heir.warns("at the same time")
+		g.ends(heir.Finish(g.Context(), nil))
 	})
 	onStage(t, "the end of the job waits for the reading", nil, func(g *stage) {
 		heir := g.from(g.backup(g.task(0, 1).write(1, 3)), "next", 1, false)[0]
@@ -279,17 +281,15 @@ func TestOverlapInALongGap(t *testing.T) {
 		heir.sweep.left = unswept{After: 1, To: 3}
 		heir.sweep.running.Go(func() {
 			time.Sleep(sweepWait / 2) // of the bubble's clock
-			heir.sweep.pass(3)
+			heir.sweep.found.Store(true)
 		})
-		check(g, heir.Finish(g.Context(), nil))
-		heir.warns("")
+		g.ends(heir.Finish(g.Context(), nil))
 	})
 	onStage(t, "a savepoint is taken before the task has read that far", nil, func(g *stage) {
 		heir := g.from(g.backup(g.task(0, 1).write(1, 3)), "next", 1, false)[0]
 		check(g, heir.step(4, 4))
 		heir.sweep.left = unswept{After: 1, To: 3}
 		g.backup(heir)
-		heir.warns("has not read all")
 	})
 	onStage(t, "the stream does not answer until the job has ended", nil, func(g *stage) {
 		heir := g.from(g.backup(g.task(0, 1).write(1, 3)), "next", 1, false)[0]
@@ -298,7 +298,6 @@ func TestOverlapInALongGap(t *testing.T) {
 		g.server.WaitForShutdown()
 		heir.startSweep(unswept{After: 1, To: 3})
 		check(g, heir.Finish(g.Context(), nil))
-		heir.warns("has not read all")
 		heir.sweep.end()
 	})
 	onStage(t, "the task is restored before it has read that far", nil, func(g *stage) {
@@ -307,15 +306,14 @@ func TestOverlapInALongGap(t *testing.T) {
 		together(old, heir, 4)
 		heir.sweep.left, heir.watch.opening = unswept{3, 4, heir.cut.Signatures}, gap{}
 		data := heir.snapshot()
-		heir.warns("")
 		ctx := bolttest.NewContext("sink", 0, 1)
 		ctx.Who = heir.task
 		ctx.Who.Incarnation, ctx.Who.Run = 3, 0
 		heir.publisher = newPublisher(g.config, newRun(), true)
-		check(g, heir.Prepare(noticing{ctx, &heir.notices}))
+		check(g, heir.Prepare(ctx))
 		check(g, heir.Restore(data))
 		heir.sweep.running.Wait()
-		heir.warns("at the same time")
+		g.ends(heir.snapshotError())
 	})
 }
 
@@ -337,7 +335,6 @@ func TestOneJobAmongOthers(t *testing.T) {
 		round(g, tasks, 1, 1)
 		for _, a := range tasks {
 			a.snapshot()
-			a.warns("")
 		}
 		if n := g.requests(func() { round(g, tasks, 2, 100) }); n != 3*99 {
 			g.Errorf("%d requests for %d tuples", n, 3*99)
@@ -366,6 +363,7 @@ func TestOneJobAmongOthers(t *testing.T) {
 	})
 	onStage(t, "no permission to read", nil, func(g *stage) {
 		g.start("$JS.API.STREAM.MSG.GET.>")
+		g.config.RiskDuplicates = true
 		tasks := g.from(g.backup(g.task(0, 1)), "next", 2, false)
 		for n := 1; n <= 3; n++ {
 			round(g, tasks, n, n)
@@ -376,6 +374,7 @@ func TestOneJobAmongOthers(t *testing.T) {
 		g.took(9)
 	})
 	onStage(t, "a work queue", workQueue, func(g *stage) {
+		g.config.RiskDuplicates = true
 		tasks := moved(g, 2)
 		round(g, tasks, 1, 20)
 		g.consume()

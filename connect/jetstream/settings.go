@@ -1,37 +1,58 @@
 package jetstream
 
 import (
+	"context"
+	"errors"
 	"fmt"
 
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/connector/sink"
 )
 
-// reviewSettings warns of the stream's settings that weaken the guarantee. It is called when a task
-// begins, and whenever it hears of the stream again, as at each snapshot.
-func (s *publisher) reviewSettings(c *jetstream.StreamConfig) {
-	if c.Retention != jetstream.LimitsPolicy && !s.AtLeastOnce && !s.RiskDuplicates {
-		s.toldUnread = true
-		s.noticeOnce("stream " + s.Stream + " removes messages when they are consumed, " + cannotTell)
-	}
-	if c.PersistMode != jetstream.DefaultPersistMode {
-		s.noticeOnce("stream " + s.Stream + " has persist_mode async, " +
-			"so it loses acknowledged messages when its server is killed, " +
-			"and they are not published again: publish to a stream without it")
-	}
-	if err := s.fits(c); err != nil {
-		s.noticeOnce(fmt.Sprintf("stream %s was changed, so the sink will fail at its next start or pause: %v",
-			s.Stream, err))
-	}
+// This file refuses streams on which the sink could lose or repeat messages without noticing.
+
+const orRiskDuplicates = "or accept duplicates with SinkConfig.RiskDuplicates"
+
+// mustReadBack reports whether the sink fails if it cannot find its messages again.
+func (s *publisher) mustReadBack() bool {
+	return !s.AtLeastOnce && !s.RiskDuplicates && s.RefusesRisks()
 }
 
-// noticeOnce warns the user, unless this incarnation has given the same warning.
-func (s *publisher) noticeOnce(text string) {
-	if s.told[text] {
-		return
+// checkSettings is called whenever the task hears of the stream, as at its start and at each snapshot.
+func (s *publisher) checkSettings(c *jetstream.StreamConfig) error {
+	switch {
+	case c.Retention != jetstream.LimitsPolicy && s.mustReadBack():
+		return fmt.Errorf("%w: it removes messages when they are consumed, so a restored sink cannot tell which it "+
+			"has published: use limits retention, %s", ErrUnfit, orRiskDuplicates)
+	case c.PersistMode != jetstream.DefaultPersistMode && s.RefusesRisks():
+		return fmt.Errorf("%w: it has persist_mode async, so it loses acknowledged messages when its server is "+
+			"killed: publish to a stream without it", ErrUnfit)
 	}
-	if s.told == nil {
-		s.told = map[string]bool{}
+	return s.fits(c)
+}
+
+// checkReadable refuses a user who may not read the stream back.
+func (s *publisher) checkReadable(ctx context.Context, info *jetstream.StreamInfo) error {
+	if !s.mustReadBack() {
+		return nil
 	}
-	s.told[text] = true
-	s.Notice(text)
+	_, err := s.next(ctx, ">", info.State.LastSeq+1)
+	if errors.Is(err, errDenied) {
+		return s.unreadable()
+	}
+	return err
+}
+
+func (s *publisher) unreadable() error {
+	return fmt.Errorf("%w: the sink may not read it back, so a restored sink cannot tell what it has published: "+
+		"permit publishing to %s, %s", ErrUnfit, s.getSubject(), orRiskDuplicates)
+}
+
+// failIfUnfit ends the job if an error tells that the stream has become unfit.
+func (s *publisher) failIfUnfit(err error) {
+	if errors.Is(err, ErrUnfit) && s.failed == nil && s.RefusesRisks() {
+		s.failed = sink.Blameless(bolt.Permanent(fmt.Errorf("jetstream: stream %s: %w", s.Stream, err)))
+	}
 }

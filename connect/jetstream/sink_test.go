@@ -363,12 +363,8 @@ func TestServerKilled(t *testing.T) {
 			}
 			check(t, s.Finish(context.Background(), nil))
 			got := messages(t, js, c)
-			if inFlight > 1 { // around an outage they may be swapped
-				slices.Sort(got)
-				slices.Sort(want)
-			}
 			if !slices.Equal(got, want) {
-				t.Errorf("%d messages are in the stream, want %d, each once, and in order if one is in flight", len(got), len(want))
+				t.Errorf("%d messages are in the stream, want %d, each once, and in order", len(got), len(want))
 			}
 		})
 	}

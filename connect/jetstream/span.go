@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -101,8 +102,16 @@ func firstSince(ctx context.Context, leader *streamLeader, info *jetstream.Strea
 	return made.Delivered.Stream + 1, nil
 }
 
-// listedHoles is the most holes whose numbers are asked for. They come in one message, of about 10 MB. A test lowers it.
+// listedHoles is the most holes whose numbers are asked for. A test lowers it.
 var listedHoles = 1 << 20
+
+// canListHoles reports whether the numbers of a stream's holes fit into one answer. An answer above max_payload would
+// cut the link of a leaf node.
+func (l *streamLeader) canListHoles(state *jetstream.StreamState) bool {
+	const rest = 32 << 10 // bytes for the stream's settings and state
+	each := len(strconv.FormatUint(state.LastSeq, 10)) + len(",")
+	return state.NumDeleted <= min(listedHoles, max(0, int(l.Conn.MaxPayload())-rest)/each)
+}
 
 // count notes how many holes the stream has between two sequence numbers, both included. Where that is not known it notes
 // none, so that the first one is an error.
@@ -113,7 +122,7 @@ func (s *span) count(ctx context.Context, leader *streamLeader, info *jetstream.
 	case state.NumDeleted == 0 || from < state.FirstSeq || from > to:
 	case from == state.FirstSeq && to == state.LastSeq:
 		holes = state.NumDeleted
-	case state.NumDeleted <= listedHoles:
+	case leader.canListHoles(&state):
 		ctx, cancel := context.WithTimeout(ctx, openTimeout)
 		defer cancel()
 		if info, err = leader.describe(ctx, map[string]bool{"deleted_details": true}); err != nil {

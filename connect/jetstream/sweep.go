@@ -18,6 +18,7 @@ type sweep struct {
 	running sync.WaitGroup
 	stop    context.CancelFunc // nil: it has not run
 	awaited atomic.Bool        // it does not pause
+	found   atomic.Bool        // it has met a message of another job, and has stopped before that
 
 	mu   sync.Mutex
 	left unswept
@@ -74,15 +75,11 @@ func (s *publisher) startSweep(more unswept) {
 	rival := func(m sighting) bool { return s.rivalsAmong(own, more.Signatures, m) }
 	var ctx context.Context
 	ctx, w.stop = context.WithCancel(s.Context())
-	w.running.Go(func() {
-		if w.run(ctx, reader, rival) {
-			s.Notice(overlapWarning(reader.Stream))
-		}
-	})
+	w.running.Go(func() { w.run(ctx, reader, rival) })
 }
 
-// concludeSearch precedes a savepoint and the end of the job, after which nobody may go on with the search for another
-// job. It waits a little for that search, and warns if messages are left.
+// concludeSearch precedes a savepoint and the end of the job, after which nobody goes on with the search for another
+// job. It waits a little for that search.
 func (s *publisher) concludeSearch() {
 	w := &s.sweep
 	if w.rest() != nil {
@@ -90,27 +87,22 @@ func (s *publisher) concludeSearch() {
 		routine.Within(sweepWait, routine.Done(&w.running))
 		w.awaited.Store(false)
 	}
-	if opening := s.watch.opening; w.rest() != nil || opening.after < opening.to && !s.denied {
-		s.noticeOnce(unsearchedWarning(s.Stream))
+	if w.found.Load() {
+		s.noteOverlap()
 	}
 }
 
-func unsearchedWarning(stream string) string {
-	return "the sink has not read all that others had published to stream " + stream + " before its first message, " +
-		"and cannot go on with that after the job's end or from a savepoint. If another run of this job " +
-		"has published at that time, the stream has values twice. If none has, there is nothing to do"
-}
-
 // run reads until it has found a rival's message, or nothing is left, or it may not read, or ctx ends.
-func (w *sweep) run(ctx context.Context, reader *publisher, rival func(sighting) bool) (found bool) {
+func (w *sweep) run(ctx context.Context, reader *publisher, rival func(sighting) bool) {
 	ctx, enough := context.WithCancel(ctx)
 	defer enough()
 	for left := w.rest(); left != nil && !reader.denied && ctx.Err() == nil; left = w.rest() {
 		began := time.Now()
 		err := reader.forward(ctx, ">", left.After, left.To, func(block []sighting, last uint64, _ msgid.Ranges) {
-			if found = found || slices.ContainsFunc(block, rival); found {
-				last = left.To
+			if w.found.Load() || slices.ContainsFunc(block, rival) {
+				w.found.Store(true)
 				enough()
+				return
 			}
 			w.pass(last)
 			if !w.awaited.Load() {
@@ -122,5 +114,4 @@ func (w *sweep) run(ctx context.Context, reader *publisher, rival func(sighting)
 			_ = retry.Sleep(ctx, askTimeout) // the task reports an outage
 		}
 	}
-	return found
 }

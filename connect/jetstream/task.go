@@ -26,7 +26,6 @@ type task struct {
 	index, parallel int
 	rules           rules.Rules
 	span            span
-	chosen          bool // no position has given it the span, nor an earlier incarnation in this process
 
 	cursor
 	units  reading.Units // of the values that it has decoded
@@ -60,7 +59,6 @@ func (t *task) Open(ctx bolt.Context) (err error) {
 	}
 	t.rules, t.next = rules.Rules(ctx.Task().Rules), t.span.start
 	_, again := t.opened.LoadOrStore(t.index, true)
-	t.chosen = !again
 	if again { // the incarnation before may have emitted the first messages
 		t.span.rolls = false
 	}
@@ -78,20 +76,8 @@ func (t *task) begin(ctx context.Context) {
 	if t.host == nil {
 		t.host = reading.TaskOf(ctx)
 		t.wake, t.yield = t.host.Waker(), t.host.Yield()
-		t.warnOfNewSpan()
 	}
 	t.room, t.found, t.why, t.present = batchBytes, false, nil, false
-}
-
-// warnOfNewSpan tells if the task may read another part of the stream than it did, or than the other tasks do.
-// A later end of the only task is harmless: the result is that of a later start.
-func (t *task) warnOfNewSpan() {
-	if !t.chosen || !t.host.Restarted() || !t.span.rolls && !(t.ends && t.parallel > 1) {
-		return
-	}
-	t.host.Warn("jetstream: the task had ended before its position was stored, and chooses its start and end anew",
-		fmt.Errorf("it skips the messages of stream %s that have expired since, and with Ends it may end later than "+
-			"the other tasks: if that matters, run the job again from its beginning", t.stream))
 }
 
 // scan goes to the next message or line that has come and belongs to this task. It returns false when Next is to return
@@ -163,7 +149,7 @@ func (t *task) load() error {
 		return errors.New("jetstream: Next before Open")
 	}
 	if t.reader == nil && !t.ended() {
-		t.reader = startReader(t.input, t.span, t.next, t.passed, t.wake, t.host.Warn)
+		t.reader = startReader(t.input, t.span, t.next, t.passed, t.wake, t.rules.RefusesRisks())
 	}
 	if t.batch.upTo >= t.next {
 		t.next, t.passed, t.batch.upTo = t.batch.upTo+1, t.batch.passed, 0

@@ -71,7 +71,9 @@ func TestOnlyALossFailsASource(t *testing.T) {
 
 func TestSinkTakesWhatTheFirstReleaseTook(t *testing.T) {
 	onStage(t, "persist_mode async", func(c *jetstream.StreamConfig) { c.PersistMode = jetstream.AsyncPersistMode }, func(g *stage) {
-		g.task(0, 1).write(1, 3).warns("persist_mode async")
+		g.fails(g.prepare(), "persist_mode async")
+		g.rules = rules.Eighth
+		g.task(0, 1).write(1, 3)
 		g.took(3)
 	})
 	onStage(t, "a subject that is not UTF-8", nil, func(g *stage) {

@@ -6,6 +6,8 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/connector/sink"
 )
 
@@ -19,6 +21,8 @@ type witness struct {
 	server string // that the task was connected to when it last checked
 	seq    uint64 // of its last message at the snapshot before
 	end    stamp  // of the stream then
+
+	lost error // see noteLost
 
 	relic relic // under AtLeastOnce, that of the snapshot before
 	mixed bool  // others have published before one of its messages since then
@@ -103,7 +107,7 @@ func (s *publisher) compareRelic(info *jetstream.StreamInfo) {
 	}
 	m, there := s.messageAt(r.Seq)
 	if there && m.at > r.By {
-		s.warnLost()
+		s.noteLost()
 	}
 }
 
@@ -112,12 +116,12 @@ func (s *publisher) noteTaken(seq uint64) {
 	last := s.ledger.Last
 	switch {
 	case seq <= last:
-		s.warnLost()
+		s.noteLost()
 	case seq > last+1 && s.witness.server != s.Conn.ConnectedServerId(): // others may have filled the lost places
 		s.checkOwn(last)
 	}
 	s.witness.mixed = s.witness.mixed || last != 0 && seq > last+1
-	s.ledger.Last = seq
+	s.ledger.Last, s.ledger.LastBy = seq, 0
 }
 
 // checkEnd compares the stream with one of the task's messages.
@@ -126,7 +130,7 @@ func (s *publisher) checkEnd(info *jetstream.StreamInfo, own uint64) {
 	case info.State.LastSeq >= s.ledger.Last:
 		s.checkOwn(own)
 	case !replicated(info): // a leader that was deposed reports an old end; there the next message tells
-		s.warnLost()
+		s.noteLost()
 	}
 }
 
@@ -140,7 +144,7 @@ func (s *publisher) checkAtSnapshot(info *jetstream.StreamInfo) {
 	}
 }
 
-// checkOwn warns if somebody else's message has the place of one of the task's.
+// checkOwn notes a loss if another message has the place of one of the task's.
 func (s *publisher) checkOwn(seq uint64) {
 	s.witness.server = s.Conn.ConnectedServerId()
 	if seq == 0 || s.AtLeastOnce {
@@ -148,8 +152,9 @@ func (s *publisher) checkOwn(seq uint64) {
 	}
 	m, there := s.messageAt(seq)
 	mark, _ := markOf(m.header)
-	if there && mark.signature != s.signature {
-		s.warnLost()
+	newer := seq == s.ledger.Last && s.ledger.LastBy != 0 && m.at > s.ledger.LastBy
+	if there && (mark.signature != s.signature || newer) {
+		s.noteLost()
 	}
 }
 
@@ -163,9 +168,22 @@ func (s *publisher) messageAt(seq uint64) (m sighting, there bool) {
 	return m, m.seq == seq
 }
 
-func (s *publisher) warnLost() {
+// noteLost fails the job.
+func (s *publisher) noteLost() {
 	s.ledger.Last, s.witness.seq, s.witness.relic = 0, 0, relic{}
-	s.noticeOnce("stream " + s.Stream + " has lost messages that it had acknowledged: " +
-		"it was recreated or restored, or its server has lost its last writes. The sink does not publish them again. " +
-		"To do so, start from an earlier savepoint or restore point with --write-again " + s.task.Alias.Operator)
+	if s.failed != nil || !s.RefusesRisks() {
+		return
+	}
+	step := s.task.Alias.Operator
+	remedy := "Bring the stream back, or start from an earlier savepoint with --write-again " + step +
+		", which publishes the values since then again. To go on without the lost messages, "
+	if s.Clean() || s.Pending != nil || s.AtLeastOnce {
+		remedy += "give --write-again " + step + " to a job that is drained or starts from a savepoint"
+	} else {
+		remedy += "resume with the sink declared AtLeastOnce; then drain and remove the option"
+	}
+	lost := failure.OutputLost.Errorf("sink %q: %w: stream %s has lost messages that it had acknowledged: "+
+		"it was recreated or restored, or its server has lost its last writes", step, sink.ErrLacks, s.Stream)
+	s.witness.lost = sink.Blameless(bolt.Permanent(failure.WithRemedy(lost, remedy)))
+	s.failed = s.witness.lost
 }
