@@ -2,6 +2,7 @@ package httpsink
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -50,6 +51,7 @@ type answer struct {
 	err        error  // nil if the values are accepted, or each has its outcome
 	said       string // the beginning of the body. It may have secrets, and quote values
 	retryAfter time.Duration
+	fatal      error // ends the job
 
 	who   string
 	hider func() *strings.Replacer
@@ -64,6 +66,9 @@ func (e *endpoint) read(a *answer, response *http.Response, text []byte, values 
 	disguised := a.status/100 == 2 && e.disguisesFailure(response, text)
 	if disguised {
 		a.status = http.StatusInternalServerError
+	}
+	if a.status == http.StatusInternalServerError && blamesRow(response.Header, text) {
+		a.status = http.StatusBadRequest
 	}
 	a.verdict = verdictOf(a.status)
 	if a.status == http.StatusRequestEntityTooLarge && response.Header.Get("Retry-After") != "" {
@@ -86,7 +91,7 @@ func (e *endpoint) read(a *answer, response *http.Response, text []byte, values 
 		}
 	}
 	if a.verdict == accepted {
-		e.noticeFailure(text, values)
+		a.fatal = e.unreadFailure(text, values)
 		return
 	}
 	a.said = string(bytes.TrimSpace(text[:min(len(text), maxSearched)]))
@@ -121,30 +126,48 @@ func (e *endpoint) disguisesFailure(response *http.Response, text []byte) bool {
 
 func statusText(status int) string { return fmt.Sprint(status, " ", http.StatusText(status)) }
 
-var (
-	// failureField is how Elasticsearch and Slack report a failure.
-	failureField = regexp.MustCompile(`"errors"\s*:\s*true|"ok"\s*:\s*false`)
-	// failureFlag finds it among the first fields of a JSON object.
-	failureFlag = regexp.MustCompile(`^\s*\{[^{\[]*(` + failureField.String() + `)`)
-)
+// failureFields are how Elasticsearch and Slack report a failure.
+var failureFields = []struct {
+	name, value string
+	anywhere    *regexp.Regexp
+}{
+	{"errors", "true", regexp.MustCompile(`"errors"\s*:\s*true`)},
+	{"ok", "false", regexp.MustCompile(`"ok"\s*:\s*false`)},
+}
 
-// noticeFailure warns once of an accepted request whose answer looks like a failure, if no function reads it.
-func (e *endpoint) noticeFailure(text []byte, values []Value) {
-	if e.Interpret != nil || e.warned.Load() {
-		return
+// unreadFailure returns an error if the answer to an accepted request reports a failure, and no function reads it.
+// A field that a record has too may be an echo.
+func (e *endpoint) unreadFailure(text []byte, values []Value) error {
+	if e.Interpret != nil || !e.refusesRisks {
+		return nil
 	}
-	found := failureFlag.FindSubmatch(text[:min(len(text), 256)])
-	if found == nil {
-		return
+	for _, f := range failureFields {
+		echoes := func(v Value) bool { return f.anywhere.Match(v.Record) }
+		if f.anywhere.Match(text) && hasField(text, f.name, f.value) && !slices.ContainsFunc(values, echoes) {
+			return misuse(`%s: the status accepts the request, but the answer has "%s":%s, so values may be lost: `+
+				"read the answer with Config.Interpret or Config.Outcomes", e.who, f.name, f.value)
+		}
 	}
-	field, _, _ := bytes.Cut(found[1], []byte(":"))
-	field = bytes.TrimSpace(field)
-	echoed := slices.ContainsFunc(values, func(v Value) bool { return failureField.Match(v.Record) })
-	if !echoed && !e.warned.Swap(true) {
-		e.warn(fmt.Sprintf("%s: the status says that the request is accepted, but the field %s of the answer reports "+
-			"a failure. Its values count as delivered: read the answer with Config.Outcomes or Config.Interpret",
-			e.who, field))
+	return nil
+}
+
+// hasField reports whether a JSON object, which may be cut off, has a field with a value at its top level.
+func hasField(text []byte, name, value string) bool {
+	d := json.NewDecoder(bytes.NewReader(text))
+	if open, _ := d.Token(); open != json.Delim('{') {
+		return false
 	}
+	for d.More() {
+		var has json.RawMessage
+		key, err := d.Token()
+		if err != nil || d.Decode(&has) != nil {
+			return false
+		}
+		if key == name && string(has) == value {
+			return true
+		}
+	}
+	return false
 }
 
 // verdictOn returns that on the request's value i.

@@ -7,5 +7,6 @@ import (
 
 // Capabilities implements sink.Capable.
 func (o *output) Capabilities() sink.Capabilities {
-	return sink.Capabilities{Task: gather.Capabilities{Sink: o}, Recall: o.Recall}
+	unsure := func() bool { return true } // the log may lack the last requests before a crash
+	return sink.Capabilities{Task: gather.Capabilities{Sink: o, WrittenIDs: o.SentIDs, Unsure: unsure}, Recall: o.Recall}
 }

@@ -1,7 +1,6 @@
 package httpsink_test
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -26,7 +25,7 @@ import (
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
-// The settings are the manual's, with its KeyField. Tasks are killed, and the server once. It refuses a
+// Tasks are killed, and the server once. It refuses a
 // negative number with 400, and a fraction or an unknown element of an Enum with 500.
 func TestClickHouse(t *testing.T) {
 	suite.System(t)
@@ -40,20 +39,12 @@ func TestClickHouse(t *testing.T) {
 	in, bad := events(30_000, 20), func(e event) bool { return e.N%3001 == 0 }
 	good, rejected := split(in, bad)
 	var inserts atomic.Int32
-	c := httpsink.Config{
-		URL: db.url + "/?query=INSERT+INTO+orders+FORMAT+JSONEachRow" +
-			"&insert_deduplicate=0&input_format_skip_unknown_fields=0&date_time_input_format=best_effort",
-		User: "loader", Password: secret("hush"),
-		Batch: httpsink.Lines, KeyField: "event_id", Gzip: true, MaxValues: 50_000, Interval: time.Second,
-		Interpret: func(status int, body []byte) int {
-			inserts.Add(1)
-			blames := bytes.Contains(body, []byte("(at row ")) ||
-				bytes.Contains(body, []byte("(while read the value of key "))
-			if status == http.StatusInternalServerError && blames {
-				return http.StatusBadRequest
-			}
-			return status
-		},
+	c := httpsink.ClickHouse(db.url, "orders")
+	c.User, c.Password = "loader", secret("hush")
+	c.AtLeastOnce, c.KeyField = false, "event_id"
+	c.Interpret = func(status int, _ []byte) int {
+		inserts.Add(1)
+		return status
 	}
 	rows := format.Func(nil, func(dst []byte, e event) ([]byte, error) {
 		fields := fmt.Sprintf(`"N":%d,"Kind":"sale"`, e.N)
@@ -77,6 +68,15 @@ func TestClickHouse(t *testing.T) {
 	}
 	if !slices.Equal(j.letters(), rejected) {
 		t.Errorf("dead letters: %v", j.dead)
+	}
+
+	// Without keys the sink names a setting that this version lacks.
+	must.Get(db.query("CREATE TABLE plain (Key String, N UInt32) ENGINE = MergeTree ORDER BY N"))
+	c = httpsink.ClickHouse(db.url, "plain")
+	c.User, c.Password = "loader", secret("hush")
+	declare(t, events(3, 1), jsonSink(c)).start().finish()
+	if got := must.Get(db.query("SELECT count() FROM plain")); got != "3\n" {
+		t.Errorf("the table has %q rows, want 3", got)
 	}
 }
 

@@ -43,6 +43,7 @@ type Config struct {
 	Batch Batch
 	// Body makes batches of another form, in place of Batch. It appends the body of a request to dst.
 	// It may be called more than once for a value, and must not keep or change the values.
+	// The body must depend on each Value.ID, unless KeyField or AtLeastOnce is set.
 	Body func(dst []byte, values []Value) []byte
 	// Gzip compresses each body, and sets Content-Encoding. MaxBytes counts the bytes before that.
 	Gzip bool
@@ -60,9 +61,13 @@ type Config struct {
 	// Distinct, such as "shop-orders", names the sink's values among all that the receiver gets. It declares that no two
 	// of them have equal records, as when each has an event's id, and that a value's record is the same each time. A key
 	// then follows from this name and the record, so a value keeps it in any start: from a savepoint, a copied log, or afresh.
+	// A task fails if it finds two equal records among its last 16,384 or so.
 	Distinct string
 	// AtLeastOnce sends no keys. A Batch needs this or KeyField.
 	AtLeastOnce bool
+	// RiskDuplicates sends keys, and accepts that a value which is sent again gets a new one: after a start from a
+	// savepoint, or if a replay gives it another record. Without it the job fails there.
+	RiskDuplicates bool
 
 	// InFlight bounds the concurrent requests of each task, up to 1,024. The default is 16 for a sink
 	// with a Key, and else 1. Without a Key, more than 1 gives up all order.
@@ -75,7 +80,8 @@ type Config struct {
 	MaxRejected int
 	// Interpret returns the status that an answer stands for, if the endpoint has rules of its own.
 	// From 200 to 299 is accepted, except 207. The statuses 400, 413 (without Retry-After) and 422
-	// are rejected. Any other is an outage.
+	// are rejected. Any other is an outage. Without Interpret and Outcomes, the job fails if an accepted
+	// request is answered with a JSON object that has "errors":true or "ok":false.
 	Interpret func(status int, body []byte) int
 	// Outcomes reads an answer that judges each of the request's n values, and returns n outcomes in
 	// their order. It gets the status from Interpret, if that is set. A status outside 200 to 299 holds

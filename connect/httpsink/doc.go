@@ -27,5 +27,5 @@
 //
 // The ledger keeps the outcome of each value until its turn comes. A rejected one then fails as if
 // Write had returned the error. Package sink makes the keys: see sink.Idempotent. It logs a digest
-// of each before the round, and warns if a replay gives the value another key.
+// of each before the round, and fails if a replay gives the value another key.
 package httpsink

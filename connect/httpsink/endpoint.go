@@ -36,13 +36,16 @@ type endpoint struct {
 	body   *body
 	client http.Client
 	waits  func(outage error)
-	warn   func(text string)
 	lanes  []lane
 
-	limit  atomic.Int64 // bytes of a batch
-	wary   atomic.Bool
-	warned atomic.Bool // of a failure in the body of a success
-	probed atomic.Bool // see noticeUnusedKeys
+	refusesRisks bool // that of the task's rules
+	inserts      inserts
+
+	limit atomic.Int64 // bytes of a batch
+	wary  atomic.Bool
+
+	probe      sync.Once // see checkKeysAreUsed
+	unusedKeys error
 
 	mu         sync.Mutex
 	notBefore  time.Time // by Retry-After
@@ -51,8 +54,10 @@ type endpoint struct {
 	rejectedAt int       // the place of the round's first rejected value; beyond all if there is none
 }
 
-func newEndpoint(c *Config, u *url.URL, b *body, waits func(error), warn func(string)) *endpoint {
-	e := &endpoint{Config: c, url: u, body: b, waits: waits, warn: warn, lanes: make([]lane, c.InFlight)}
+func newEndpoint(c *Config, u *url.URL, b *body, waits func(error), refusesRisks bool) *endpoint {
+	e := &endpoint{Config: c, url: u, body: b, waits: waits, refusesRisks: refusesRisks}
+	e.lanes = make([]lane, c.InFlight)
+	e.inserts.urls = insertURLs(c, u)
 	e.who = fmt.Sprintf("httpsink: %s %s://%s", c.Method, u.Scheme, u.Host)
 	for i := range e.lanes {
 		e.lanes[i] = lane{endpoint: e, most: c.MaxValues}
@@ -77,7 +82,7 @@ func newEndpoint(c *Config, u *url.URL, b *body, waits func(error), warn func(st
 	// Other redirects would drop the body, take it and the secrets to another server, or end at a login page that answers 200.
 	e.client.CheckRedirect = func(next *http.Request, via []*http.Request) error {
 		if status := next.Response.StatusCode; status < http.StatusTemporaryRedirect || len(via) > maxRedirects ||
-			next.URL.Scheme != u.Scheme || next.URL.Host != u.Host || next.URL.RawQuery != u.RawQuery ||
+			next.URL.Scheme != u.Scheme || next.URL.Host != u.Host || next.URL.RawQuery != via[0].URL.RawQuery ||
 			strings.TrimSuffix(next.URL.EscapedPath(), "/") != strings.TrimSuffix(u.EscapedPath(), "/") {
 			return http.ErrUseLastResponse
 		}
@@ -90,7 +95,11 @@ func newEndpoint(c *Config, u *url.URL, b *body, waits func(error), warn func(st
 func (e *endpoint) request(ctx context.Context, body *payload, values []Value) answer {
 	ctx, cancel := context.WithTimeout(ctx, e.Timeout)
 	defer cancel()
-	response, text, secrets, err := e.exchange(ctx, body, values[0].ID)
+	address := e.inserts.url()
+	response, text, secrets, err := e.exchange(ctx, address, body, values[0].ID)
+	if err == nil && e.inserts.fallsBack(address, response.Header, text) {
+		response, text, secrets, err = e.exchange(ctx, e.inserts.url(), body, values[0].ID)
+	}
 	a := answer{who: e.who, hider: sync.OnceValue(func() *strings.Replacer { return e.hider(secrets) })}
 	if withURL, is := errors.AsType[*url.Error](err); is {
 		err = withURL.Err
@@ -112,8 +121,9 @@ func (e *endpoint) request(ctx context.Context, body *payload, values []Value) a
 }
 
 // exchange sends a request, and reads the answer. It also returns the secrets that it has used.
-func (e *endpoint) exchange(ctx context.Context, body *payload, id []byte) (*http.Response, []byte, []string, error) {
-	request, err := http.NewRequestWithContext(ctx, e.Method, e.URL, nil)
+func (e *endpoint) exchange(ctx context.Context, address string, body *payload, id []byte) (
+	*http.Response, []byte, []string, error) {
+	request, err := http.NewRequestWithContext(ctx, e.Method, address, nil)
 	if err != nil {
 		return nil, nil, nil, err
 	}

@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -127,6 +126,8 @@ func (s *same) Seek(position []byte) (err error) {
 	return err
 }
 
+var writeAgain = askback.WithWriteAgain("out")
+
 func save(j *job) (file string) {
 	file = filepath.Join(j.t.TempDir(), "savepoint")
 	j.await("a savepoint", func() bool { return j.Savepoint(j.t.Context(), file) == nil })
@@ -142,16 +143,13 @@ func TestOtherStartsHaveOtherKeys(t *testing.T) {
 	j.await("ten events", func() bool { return len(s.events()) == 10 })
 	file := save(j)
 	source.until.Store(20)
-	for _, options := range [][]askback.Option{{askback.WithSavepoint(file)}, {askback.WithSavepoint(file)}, nil, nil} {
-		var warnings atomic.Int32
-		source.declare(t, s.sink(httpsink.Config{}), 2).start(append(options, askback.OnEvent(func(e askback.Event) {
-			if strings.Contains(e.String(), "new idempotency keys") {
-				warnings.Add(1)
-			}
-		}))...).finish()
-		if int(warnings.Load()) != len(options) {
-			t.Errorf("%d warnings, want %d", warnings.Load(), len(options))
-		}
+	from := askback.WithSavepoint(file)
+	if !source.declare(t, s.sink(httpsink.Config{}), 2).start(from).failsWith("--write-again out") {
+		t.Error("a start from a savepoint is not refused")
+	}
+	source.declare(t, s.sink(httpsink.Config{RiskDuplicates: true}), 2).start(from).finish()
+	for _, options := range [][]askback.Option{{from, writeAgain}, nil, nil} {
+		source.declare(t, s.sink(httpsink.Config{}), 2).start(options...).finish()
 	}
 	if _, repeats := s.counts(); len(s.events()) != 10+10+10+20+20 || repeats > 0 {
 		t.Errorf("%d events are stored, and %d dropped", len(s.events()), repeats)
@@ -177,7 +175,7 @@ func TestKeysThroughRescalesInAnOutage(t *testing.T) {
 		source.until.Store(int64(min(20, 10*(round+1))))
 		j := source.declare(t, s.sink(httpsink.Config{InFlight: 4}), tasks).start(append(options, askback.WithSnapshotEvery(time.Hour))...)
 		j.await("an answer that is lost", func() bool { return lost.Load() > 0 })
-		options = []askback.Option{askback.WithSavepoint(save(j))}
+		options = []askback.Option{askback.WithSavepoint(save(j)), writeAgain}
 	}
 	s.set(nil)
 	source.until.Store(40)
@@ -217,7 +215,7 @@ func TestSavepointInAnOutageAfterADeadLetter(t *testing.T) {
 			j.outage()
 			file := save(j)
 			s.set(refusing(400, bad))
-			next := plan(s.sink(httpsink.Config{}).Key(keyOf), 2).start(askback.WithSavepoint(file))
+			next := plan(s.sink(httpsink.Config{}).Key(keyOf), 2).start(askback.WithSavepoint(file), writeAgain)
 			next.finish()
 			if s.has(good); !slices.Equal(append(j.letters(), next.letters()...), rejected) {
 				t.Errorf("dead letters: %v, and then %v", j.dead, next.dead)
@@ -285,7 +283,7 @@ func TestDeadLetterDoesNotWaitForAnOutage(t *testing.T) {
 	}
 }
 
-// Records that differ keep their keys in any start, so only another program needs a warning.
+// Records that differ keep their keys in any start, so none is refused.
 func TestDistinct(t *testing.T) {
 	t.Parallel()
 	s, source := receive(t, nil), same{n: 20, until: new(atomic.Int64), numbered: true}
@@ -304,41 +302,34 @@ func TestDistinct(t *testing.T) {
 	j.halt()
 	source.until.Store(20)
 	for i, x := range []struct {
-		from            askback.Option
-		tasks, warnings int32
-	}{{askback.WithSavepoint(files[0]), 2, 0}, {askback.WithSavepoint(files[0]), 3, 0}, {dirs[0], 1, 0}, {askback.WithFrameSize(3), 2, 0},
-		{askback.WithSavepoint(files[1]), 2, 1}, {dirs[1], 1, 1}, {unsaved, 1, 0}} {
-		var warnings atomic.Int32
-		source.declare(t, s.sink(httpsink.Config{Distinct: "events"}), int(x.tasks)).start(x.from, askback.OnEvent(func(e askback.Event) {
-			if strings.Contains(e.String(), "twice") {
-				warnings.Add(1)
-			}
-		})).finish()
-		if len(s.events()) != 30 || warnings.Load() != x.warnings {
-			t.Errorf("start %d: %d events, %d warnings", i, len(s.events()), warnings.Load())
+		from  askback.Option
+		tasks int
+	}{{askback.WithSavepoint(files[0]), 2}, {askback.WithSavepoint(files[0]), 3}, {dirs[0], 1}, {askback.WithFrameSize(3), 2},
+		{askback.WithSavepoint(files[1]), 2}, {dirs[1], 1}, {unsaved, 1}} {
+		source.declare(t, s.sink(httpsink.Config{Distinct: "events"}), x.tasks).start(x.from).finish()
+		if len(s.events()) != 30 {
+			t.Errorf("start %d: %d events", i, len(s.events()))
 		}
 	}
 }
 
-// A start warns if values may be sent again under other keys, and only then. The test is not parallel,
-// since it changes the digest of the program.
-func TestOnlyARiskyStartWarns(t *testing.T) {
+// No deploy or rescale is refused or repeats a value. The test is not parallel, since it changes the digest of the
+// program.
+func TestDeploysKeepTheKeys(t *testing.T) {
 	defer func(own func() string) { build.Program = own }(build.Program)
 	type run struct {
 		program string
 		tasks   int
 		crashes bool
-		warning string
 	}
-	const changed, early = "the program has changed", "had crashed shortly before"
 	for name, runs := range map[string][]run{
-		"same program":            {{"a", 2, false, ""}, {"a", 2, true, ""}, {"a", 2, false, ""}, {"a", 2, false, ""}},
-		"deploys after drains":    {{"a", 1, false, ""}, {"b", 1, true, ""}, {"b", 1, false, ""}},
-		"rescales after drains":   {{"a", 1, false, ""}, {"a", 2, false, ""}, {"b", 3, true, ""}, {"b", 3, false, ""}},
-		"deploy after a crash":    {{"a", 2, true, ""}, {"b", 2, false, changed}},
-		"rollback after a crash":  {{"a", 1, false, ""}, {"b", 1, true, ""}, {"a", 1, false, changed}},
-		"deploy soon after that":  {{"a", 1, true, ""}, {"a", 1, false, ""}, {"b", 1, false, changed}},
-		"rescale soon after that": {{"a", 1, true, ""}, {"a", 1, false, ""}, {"a", 2, false, early}},
+		"same program":            {{"a", 2, false}, {"a", 2, true}, {"a", 2, false}, {"a", 2, false}},
+		"deploys after drains":    {{"a", 1, false}, {"b", 1, true}, {"b", 1, false}},
+		"rescales after drains":   {{"a", 1, false}, {"a", 2, false}, {"b", 3, true}, {"b", 3, false}},
+		"deploy after a crash":    {{"a", 2, true}, {"b", 2, false}},
+		"rollback after a crash":  {{"a", 1, false}, {"b", 1, true}, {"a", 1, false}},
+		"deploy soon after that":  {{"a", 1, true}, {"a", 1, false}, {"b", 1, false}},
+		"rescale soon after that": {{"a", 1, true}, {"a", 1, false}, {"a", 2, false}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, source, dir := receive(t, nil), same{n: 100, until: new(atomic.Int64)}, askback.WithDir(t.TempDir())
@@ -355,9 +346,8 @@ func TestOnlyARiskyStartWarns(t *testing.T) {
 					close(drain)
 					j.finish()
 				}
-				all := j.warned("twice")
-				if len(all) != min(1, len(r.warning)) || len(all) > 0 && !strings.Contains(all[0], r.warning) {
-					t.Errorf("run %d warns %q, want %q", i, all, r.warning)
+				if all := j.warned("twice"); len(all) > 0 || len(s.events()) != until {
+					t.Errorf("run %d warns %q, and has left %d events", i, all, len(s.events()))
 				}
 			}
 		})

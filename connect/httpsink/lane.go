@@ -47,7 +47,9 @@ func (l *lane) run(ctx context.Context) error {
 		if err := l.payload.fill(l.body, l.values); err != nil {
 			return err
 		}
-		l.noticeUnusedKeys(l.values, l.payload.joined)
+		if err := l.checkKeysAreUsed(l.values, l.payload.joined); err != nil {
+			return err
+		}
 		a, err := l.insist(ctx)
 		if errors.Is(err, errLater) {
 			return nil
@@ -154,6 +156,9 @@ func (l *lane) insist(ctx context.Context) (answer, error) {
 		}
 		wary := l.wary.Load()
 		a := l.request(ctx, &l.payload, l.values)
+		if a.fatal != nil {
+			return a, a.fatal
+		}
 		at, remedy := a.first(rejected), l.round.wary
 		blames := a.each != nil || len(l.batch) == 1
 		if a.first(accepted) >= 0 || at >= 0 && !(wary && blames) {

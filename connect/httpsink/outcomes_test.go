@@ -213,22 +213,23 @@ func TestAnswerIsNeverCut(t *testing.T) {
 	}
 }
 
-func TestFailureInAnUnreadAnswerWarns(t *testing.T) {
+func TestFailureInAnUnreadAnswerFails(t *testing.T) {
 	t.Parallel()
-	for answer, want := range map[string]int{
-		`{"took":3,"errors":true,"items":[]}`: 1,
-		`{"ok": false}`:                       1,
-		`{"errors":false}`:                    0,
-		`{"echo":{"ok":false}}`:               0,
+	for answer, want := range map[string]bool{
+		`{"took":3,"errors":true,"items":[]}`: true,
+		`{"items":[{}],"errors":true}`:        true,
+		`{"errors":true,"items":[{"ind`:       true,
+		`{"ok": false}`:                       true,
+		`{"errors":false}`:                    false,
+		`{"echo":{"ok":false}}`:               false,
 	} {
 		s := receive(t, func(w http.ResponseWriter, _ *http.Request, _ []keyedEvent) int {
 			must.Get(io.WriteString(w, answer))
 			return 0
 		})
 		j := declare(t, events(3, 1), s.sink(httpsink.Config{}))
-		j.start(j.noteWarnings()).finish()
-		if all := j.warned("Config.Outcomes"); len(all) != want {
-			t.Errorf("%s: %q", answer, all)
+		if failed := j.withDeadLetters().start().failsWith("Config.Interpret or Config.Outcomes"); failed != want {
+			t.Errorf("%s: failed: %t", answer, failed)
 		}
 	}
 }
@@ -329,18 +330,17 @@ func TestFailureThatIsSentAsASuccessIsAnOutage(t *testing.T) {
 }
 
 // Only a record with the very field can be what the server has echoed.
-func TestFailureWarnsThoughARecordHasItsWord(t *testing.T) {
+func TestFailureCountsThoughARecordHasItsWord(t *testing.T) {
 	t.Parallel()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		must.Get(io.WriteString(w, `{"ok":false}`))
 	}))
 	t.Cleanup(server.Close)
-	for record, want := range map[string]int{`{"state":"ok"}`: 1, `{"ok":false}`: 0} {
+	for record, want := range map[string]bool{`{"state":"ok"}`: true, `{"errors":true}`: true, `{"ok":false}`: false} {
 		fixed := format.Func(nil, func(dst []byte, _ event) ([]byte, error) { return append(dst, record...), nil })
 		j := declare(t, events(1, 1), httpsink.Sink(httpsink.Config{URL: server.URL}, fixed))
-		j.start(j.noteWarnings()).finish()
-		if all := j.warned("Config.Outcomes"); len(all) != want {
-			t.Errorf("%s: %q", record, all)
+		if failed := j.start().failsWith("Config.Outcomes"); failed != want {
+			t.Errorf("%s: failed: %t", record, failed)
 		}
 	}
 }

@@ -33,7 +33,7 @@ type output struct {
 	group      []msgid.Seq // the values since the last Flush
 	groupTrack *track      // of their channel
 	ledger     ledger
-	recent     *recentKeys // nil without Distinct, and after the warning
+	recent     *recentKeys // nil without Distinct
 
 	stage   stage
 	round   round
@@ -69,17 +69,18 @@ func (o *output) Prepare(ctx bolt.Context) error {
 	}
 	o.seed = maphash.MakeSeed()
 	o.lastOf = map[uint64]int{}
-	o.Idempotent.Distinct = o.Config.Distinct
+	o.Idempotent.Distinct, o.Idempotent.RiskDuplicates = o.Config.Distinct, o.Config.RiskDuplicates
 	asked := gather.Ledger{Answered: o.ledger.answered, Has: o.ledger.has, Pass: o.pass}
 	err = o.Begin(ctx, "http", o, !o.AtLeastOnce, asked)
 	o.policy = o.Policy()
 	o.mostRefusals = limitOf(o.MaxRejected, o.policy)
-	o.endpoint = newEndpoint(&o.Config, u, &o.body, o.Waits, o.Notice)
-	if o.Config.Distinct != "" {
+	o.endpoint = newEndpoint(&o.Config, u, &o.body, o.Waits, o.RefusesRisks())
+	if o.Config.Distinct != "" && o.RefusesRisks() {
 		o.recent = new(recentKeys)
 	}
-	if insertsUnawaited(u) {
-		gather.Warn(ctx, ctx.Task().Alias.Operator, warnUnawaited)
+	if err == nil && insertsUnawaited(u) && o.RefusesRisks() {
+		return misuse("httpsink: Config.URL turns wait_for_async_insert off. ClickHouse then accepts an asynchronous " +
+			"insert before it has checked or stored the rows, and can lose them: set it to 1")
 	}
 	return err
 }
@@ -154,7 +155,7 @@ func (o *output) add(ctx context.Context, key string, record []byte) error {
 	}
 	refused, err := o.Flush(ctx)
 	if err != nil && !refused {
-		return bolt.Outage(err)
+		return sink.Blameless(err)
 	}
 	return err
 }
@@ -216,17 +217,19 @@ func (o *output) Flush(ctx context.Context) (refused bool, err error) {
 }
 
 // send makes one round, and notes its outcomes.
-func (o *output) send(ctx context.Context) error {
+func (o *output) send(ctx context.Context) (err error) {
 	o.setRules(o.stage.values[0].id())
-	err := o.fill(ctx)
+	err = o.fill(ctx)
 	o.round.values = o.stage.take(o.round.values, o.capacity())
-	defer o.endRound()
+	defer func() { err = cmp.Or(o.endRound(), err) }()
 	if err != nil {
 		return err
 	}
 	o.deal()
 	for i := range o.round.values {
-		o.Sending(o.round.values[i].id(), o.round.values[i].key)
+		if err := o.Sending(o.round.values[i].id(), o.round.values[i].key); err != nil {
+			return err
+		}
 	}
 	o.LogSent()
 	o.quietTo = time.Now().Add(o.Interval)
@@ -286,15 +289,15 @@ func (o *output) deal() {
 
 // endRound moves the outcomes of the round to the ledger. It empties the stage if a value may have to be
 // sent again, which the staged ones must not overtake.
-func (o *output) endRound() {
+func (o *output) endRound() (err error) {
 	for i := range o.round.values {
 		v := &o.round.values[i]
 		v.track.set(v.seq, v.mark)
 		switch {
 		case v.state == taken:
 			o.Refusals = 0
-			if o.recent != nil {
-				o.noticeEqual(v)
+			if o.recent != nil && err == nil {
+				err = o.checkDistinct(v)
 			}
 		case v.state == waiting:
 			o.quietTo = time.Time{} // it has waited for one Interval already
@@ -303,6 +306,7 @@ func (o *output) endRound() {
 			o.stage.discard()
 		}
 	}
+	return err
 }
 
 // attend keeps an outage from holding the dead letters of earlier values back.
