@@ -2,8 +2,9 @@ package s3
 
 import (
 	"context"
-	"fmt"
+	"path"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -24,21 +25,39 @@ func (o *output) adoptChunks(ctx context.Context, h *head) error {
 			there[c.Key] = true
 		}
 	}
-	// The objects of a part may exist already. With fewer records it must not be published under the same name.
-	h.Parts = slices.DeleteFunc(h.Parts, func(p part) bool {
-		keys := o.keysOf(p)
-		gone := slices.IndexFunc(keys, func(key string) bool { return !there[key] })
-		if gone >= 0 {
-			o.writer.Notice(fmt.Sprintf("s3: the staged records %s are gone. They are lost, unless a replaced task "+
-				"has published them: keep lifecycle rules "+
-				"away from %v", o.staging.bucket.Address(keys[gone]), o.staging))
+	// With fewer records a part must not replace its objects. One that is not published stays, and Publish reports it.
+	var kept []part
+	for _, p := range h.Parts {
+		published := false
+		if slices.ContainsFunc(o.keysOf(p), func(key string) bool { return !there[key] }) {
+			var err error
+			if published, err = o.isPublished(ctx, p); err != nil {
+				return err
+			}
 		}
-		return gone >= 0
-	})
+		if !published {
+			kept = append(kept, p)
+		}
+	}
+	h.Parts = kept
 	for _, c := range found {
 		if !h.lists(c.Writer, c.First) {
 			o.begin(h, "adopted", time.Now()).Chunks = []chunks{c}
 		}
 	}
 	return nil
+}
+
+// isPublished reports whether the table has an object of a part, which may have been sealed since.
+func (o *output) isPublished(ctx context.Context, p part) (bool, error) {
+	name := p.Name
+	if p.Open != "" {
+		name += "-"
+	}
+	for object, err := range o.bucket.List(ctx, o.prefix) {
+		if err != nil || strings.HasPrefix(path.Base(object.Key), name) {
+			return err == nil, err
+		}
+	}
+	return false, nil
 }

@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"hash/crc32"
 	"math/rand/v2"
-	"strconv"
-	"time"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/base/build"
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/connector/bucket"
 	"github.com/askback/askback/internal/connector/parts"
+	"github.com/askback/askback/internal/connector/sink"
 	"github.com/askback/askback/internal/stored"
 )
 
@@ -69,17 +69,8 @@ func (o *output) nextHead(ctx context.Context) (h head, err error) {
 	if err == nil {
 		err = o.checkTable(&h)
 	}
-	if err == nil && len(h.Parts) == 0 && o.isOwn() {
-		err = o.forgetRemovedRun(ctx, &h)
-	}
-	if err == nil && len(h.Parts) > 0 {
-		err = o.noticeRemains(ctx, &h)
-	}
 	if err != nil {
 		return h, err
-	}
-	if len(h.Parts) > 0 && h.Parts[0].Open == "" {
-		o.inherited = h.Parts[0].Name
 	}
 	h.Version = stored.ObjectSink
 	h.Epoch++
@@ -102,10 +93,11 @@ func (o *output) firstHead(ctx context.Context, h *head) error {
 	others, err := o.staging.census(ctx, o.task.Alias.Index)
 	h.Lean = !others.full
 	// A sink that writes exactly once fails instead, since it lacks its position.
-	if err == nil && o.runtime.AtLeastOnce && o.isOwn() && o.writer.MayHaveStaged() {
-		o.warnOnce(fmt.Sprintf("s3: %s is missing, and the task may have staged records that are not published. If "+
-			"you have changed Staging or the store, drain the job with the old one, or move the objects here. If "+
-			"the folder was removed, they are lost", o.staging.bucket.Address(o.staging.headKey(o.task.Alias.Index))))
+	if err == nil && o.isOwn() && o.writer.NeedsStaging() {
+		lost := failure.OutputLost.Errorf("%s is missing, and the task may have staged records that are not published",
+			o.staging.bucket.Address(o.staging.headKey(o.task.Alias.Index)))
+		return bolt.Permanent(failure.WithRemedy(lost, "If you have changed Staging or the store, drain the job with "+
+			"the old one, or move the objects here. "+sink.WithoutStaged))
 	}
 	return err
 }
@@ -123,58 +115,4 @@ func (o *output) checkTable(h *head) error {
 	}
 	h.Table = table
 	return nil
-}
-
-// forgetRemovedRun lets a fresh run begin where the objects of an earlier one have been removed. That once removed
-// the position too, and scripts load a table again so.
-func (o *output) forgetRemovedRun(ctx context.Context, h *head) error {
-	if !o.writer.Refuses(h.Position) || o.stagesInside() {
-		return nil
-	}
-	_, began := o.writer.Fresh()
-	others, err := o.staging.census(ctx, o.task.Alias.Index)
-	if err != nil || others.staged.Before(began) && !others.staged.IsZero() {
-		return err
-	}
-	left, err := o.hasEarlierObjects(ctx, began)
-	if err != nil || left {
-		return err
-	}
-	h.Position = ""
-	o.warnOnce(fmt.Sprintf("s3: an earlier run of topology %q has written to %s, and none of its objects is left. "+
-		"This run begins afresh and writes all its values. If a consumer has loaded and removed the objects, it gets "+
-		"them again. To begin afresh without this warning, declare the sink TakeOver, or remove %v too",
-		o.task.Topology, o.bucket.Address(o.prefix), o.staging))
-	return nil
-}
-
-// noticeRemains warns a fresh run that is to publish what an earlier one has staged, where the table looks empty.
-// Whoever has removed the table to load it again does not expect those records.
-func (o *output) noticeRemains(ctx context.Context, h *head) error {
-	fresh, began := o.writer.Fresh()
-	if !fresh || !h.Parts[0].Since.Before(began) || o.stagesInside() || o.writer.Refuses(h.Position) {
-		return nil
-	}
-	left, err := o.hasEarlierObjects(ctx, began)
-	if err == nil && !left {
-		o.warnOnce(fmt.Sprintf("s3: %s has no objects of an earlier run, but one has left records in %v, which this "+
-			"run publishes too. If it writes the same values, the table has them twice: to load a table again, "+
-			"remove both folders first", o.bucket.Address(o.prefix), o.staging))
-	}
-	return err
-}
-
-// hasEarlierObjects reports whether the table has an object from before this fresh run.
-func (o *output) hasEarlierObjects(ctx context.Context, began time.Time) (bool, error) {
-	for object, err := range o.bucket.List(ctx, o.prefix) {
-		if err != nil {
-			return false, err
-		}
-		// The other tasks of this run may have published already.
-		name := ofPart.FindStringSubmatch(object.Key)
-		if name != nil && (name[2] == strconv.Itoa(o.task.Alias.Index) || object.Modified.Before(began)) {
-			return true, nil
-		}
-	}
-	return false, nil
 }

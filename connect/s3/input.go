@@ -43,6 +43,8 @@ func cutName(name string) (key, etag string) {
 type input struct {
 	*sourceOptions
 	selection
+	refusesRisks bool // that of the task's rules
+
 	bucket  *bucket.Bucket
 	lengths sync.Map // by partition: the estimated length of a text that is not that of its object
 
@@ -287,9 +289,9 @@ func (in *input) newPartitions(r listing.Round, known connect.Known[position], o
 		if err := in.loop.check(r.Notes.Untimed(), o.Key); err != nil {
 			return nil, err
 		}
-		if keys[o.Key] {
-			r.Warn("an object was replaced",
-				fmt.Errorf("%s has other content now, and is read whole as a new one", in.bucket.Address(o.Key)))
+		if keys[o.Key] && !in.watch && !in.skipLost && in.refusesRisks {
+			return nil, bolt.Permanent(fmt.Errorf("%s was replaced while the source was listing its input, and both "+
+				"versions would be read: leave it out with Exclude, or accept that with SkipLost", in.bucket.Address(o.Key)))
 		}
 		start := position{File: &listed{Size: o.Size, Modified: o.Time / int64(time.Second)}}
 		all = append(all, connect.Partition[position]{Name: nameOf(o.ID), End: o.Size, Start: start, Group: o.Key})

@@ -10,7 +10,6 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/bucket"
-	"github.com/askback/askback/internal/connector/source/reading"
 )
 
 // This file keeps a job from reading what it writes.
@@ -42,7 +41,6 @@ type loopGuard struct {
 	mu      sync.Mutex
 	answers map[string]bool // of hasStaged
 	since   time.Time       // of the oldest one
-	warned  bool
 }
 
 // answersLast is how long a loopGuard believes the store, where a sink may begin at any time.
@@ -105,24 +103,15 @@ func (g *loopGuard) stagingOf(ctx context.Context, d declaration) (string, error
 		table = g.bucket.Address(d.prefix)
 		name, roots = d.stagingBucket, []string{d.stagingRoot}
 	}
-	var denied error
 	for _, root := range roots {
 		folder := root + g.job + "/"
 		some, err := g.hasStaged(ctx, name, folder, table)
 		switch {
 		case some:
 			return bucket.Scheme + name + "/" + folder, nil
-		case bucket.Denied(err):
-			denied = fmt.Errorf("if it is, the job reads what it writes, without end; to have that checked, "+
-				"allow the source to list %s%s/%s", bucket.Scheme, name, root)
-		case err != nil:
+		case err != nil && !bucket.Denied(err): // the job can list where it stages
 			return "", err
 		}
-	}
-	if denied != nil && !g.warned {
-		g.warned = true
-		const doubt = "the source reads the output of a sink, and cannot tell whether that is the job's own"
-		reading.TaskOf(ctx).Warn(doubt, denied)
 	}
 	return "", nil
 }

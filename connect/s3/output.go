@@ -28,8 +28,6 @@ type output struct {
 	form    form
 	writer  *sink.Writer
 
-	inherited string // the name of the part that an earlier writer may have begun to publish
-
 	mu      sync.Mutex // from a look at the head until the next one is written
 	head    head       // as it was written last
 	version string     // of that

@@ -13,9 +13,11 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/askback/askback/connect/s3"
 	"github.com/askback/askback/format"
+	"github.com/askback/askback/internal/connector/bucket"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/s3test"
 	"github.com/askback/askback/stream"
@@ -101,6 +103,47 @@ func TestGoogle(t *testing.T) {
 	f := newFeed(t, p)
 	f.write()
 	f.write()
+}
+
+// Google unpacks an object with Content-Encoding: gzip, unless the request accepts that.
+func TestGoogleObjectWithContentEncoding(t *testing.T) {
+	p := inMemory(t)
+	p.Put(t, p.bucket, "in/1.log.gz", gzipped("a\nb\n"))
+	p.front.Set(func(w http.ResponseWriter, r *http.Request, store http.Handler) {
+		w.Header().Set("X-Guploader-Uploadid", "id")
+		if !strings.HasSuffix(r.URL.Path, ".gz") || r.Header.Get("Accept-Encoding") == "gzip" {
+			store.ServeHTTP(w, r)
+			return
+		}
+		w.(http.Flusher).Flush() // so the answer has no length
+		fmt.Fprint(w, "a\nb\n")
+	})
+	if got, err := readAll(t, s3.Read(p.config(), format.Text(), p.at("in"))); fmt.Sprint(got) != "[a b]" {
+		t.Errorf("got %v: %v", got, err)
+	}
+	// A restored task reads before it has listed.
+	b, _, err := bucket.Open(bucket.Config(p.config()), p.at(""))
+	must.Do(t, err)
+	defer b.Close()
+	must.Do(t, must.Get(b.Get(t.Context(), "in/1.log.gz", "", 5)).Close())
+}
+
+func TestWatchReadsTheVersionThatReplacesAnUnreadOne(t *testing.T) {
+	p := inMemory(t)
+	p.Put(t, p.bucket, "in/a", []byte("old\n"))
+	replace := sync.OnceFunc(func() { p.Put(t, p.bucket, "in/a", []byte("new\n")) })
+	p.front.Set(func(w http.ResponseWriter, r *http.Request, store http.Handler) {
+		if strings.HasSuffix(r.URL.Path, "/in/a") {
+			replace()
+		}
+		store.ServeHTTP(w, r)
+	})
+	var events diary
+	r, got := collect(t, s3.Watch(p.config(), format.Text(), p.at("in")).Every(10*time.Millisecond), events.option())
+	r.await("the new version", func() bool { return len(got()) > 0 })
+	if r.drain(); fmt.Sprint(got()) != "[new]" || strings.Contains(events.String(), "in/a") {
+		t.Errorf("got %v, with the events %v", got(), &events)
+	}
 }
 
 // encrypting is a bucket whose policy demands some headers. It confirms them, and refuses them in other requests.

@@ -178,22 +178,7 @@ func (o *output) publishPart(ctx context.Context, p part) error {
 	if f.Gzip {
 		name += ".gz"
 	}
-	doubt := func() {
-		if _, told := o.doubted.LoadOrStore(p.Name, true); !told {
-			o.writer.Notice(fmt.Sprintf("s3: the sink publishes the objects named %s below %s, and cannot rule out "+
-				"that some were published before. One that a consumer has removed since appears again, with the "+
-				"same key and records: such a consumer must skip the keys that "+
-				"it has loaded", name, o.bucket.Address(o.prefix)))
-		}
-	}
-	if p.Name == o.inherited {
-		doubt()
-	}
-	if err := o.upload(ctx, f, folders, name, doubt); err != nil {
-		return err
-	}
-	o.doubted.Delete(p.Name)
-	return nil
+	return o.upload(ctx, f, folders, name)
 }
 
 // givenUp is the content by which a user gives up a chunk.

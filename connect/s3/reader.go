@@ -53,6 +53,9 @@ func (in *input) Open(ctx context.Context, name string, at position) (connect.Re
 	defer context.AfterFunc(ctx, r.cancel)()
 	if err := cmp.Or(r.seek(at), r.broken); err != nil {
 		defer r.Close()
+		if in.watch && at.Offset == 0 && bucket.Changed(r.broken) {
+			return nil, io.EOF // nothing of it was read, and a later listing finds the new content
+		}
 		return nil, r.blame(ctx, err)
 	}
 	return r, nil

@@ -33,9 +33,8 @@ type options struct {
 
 	longestPatience time.Duration // see output.Patience
 
-	probed  atomic.Int32 // the conditions of the store, once a task has found them
-	doubted sync.Map     // the names of parts that are not published yet, and have had their warning
-	warned  sync.Map     // the texts of warnOnce
+	probed atomic.Int32 // the conditions of the store, once a task has found them
+	warned sync.Map     // the texts of warnOnce
 }
 
 // Roll ends a part when the records of all its folders have n bytes, before any compression: 128 MiB by
@@ -81,7 +80,8 @@ func Staging(address string) Option { return func(o *options) { o.staging = addr
 func AtLeastOnce() Option { return func(o *options) { o.runtime.AtLeastOnce = true } }
 
 // TakeOver lets a run that begins afresh write where an earlier run of its name has. It writes all its own
-// values, and the earlier run cannot be resumed. The default is bolt.ErrOutputExists.
+// values, and the earlier run cannot be resumed. The default is bolt.ErrOutputExists, even if the objects of that run
+// have been removed. TakeOver also lets a job go on without records that it has staged and cannot find.
 func TakeOver() Option { return func(o *options) { o.runtime.TakeOver = true } }
 
 // Write returns a sink that writes each value exactly once to objects below a prefix, s3://bucket/prefix.

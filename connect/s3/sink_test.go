@@ -363,17 +363,15 @@ func newPrefix(t *testing.T, p *place) {
 	f.start(1, format.Text(), s3.RollEvery(time.Millisecond)).await("the new line", func() bool { return slices.Equal(p.lines(), f.want[10:]) })
 }
 
-// An object that a consumer has removed appears again only with a warning.
+// An upload whose answer is lost is repeated under the same key.
 func repeatedObject(t *testing.T, p *place) {
 	f := newFeed(t, p)
-	var told, lost atomic.Int32
-	f.options = []askback.Option{counting("has removed since appears again", &told)}
+	var lost atomic.Int32
 	r := f.start(1, format.Text(), s3.RollEvery(time.Millisecond))
 	for i, x := range []struct {
-		status   int
-		code     string
-		warnings int32
-	}{{503, "SlowDown", 0}, {500, "InternalError", 1}, {400, "RequestNotRepeated", 2}} {
+		status int
+		code   string
+	}{{503, "SlowDown"}, {500, "InternalError"}, {400, "RequestNotRepeated"}} {
 		p.front.Set(func(w http.ResponseWriter, r *http.Request, store http.Handler) {
 			if r.Method != http.MethodPut || !strings.Contains(r.URL.Path, "/part-") || !lost.CompareAndSwap(int32(i), int32(i+1)) {
 				store.ServeHTTP(w, r)
@@ -387,14 +385,11 @@ func repeatedObject(t *testing.T, p *place) {
 		r.await("the part to be published", func() bool {
 			return lost.Load() == int32(i+1) && len(p.published()) > i && !bytes.Contains(p.Get(t, p.bucket, staging+"head-0"), []byte(`"parts"`))
 		})
-		if told.Load() != x.warnings {
-			t.Fatalf("%d warnings after %s, want %d", told.Load(), x.code, x.warnings)
-		}
 	}
 	f.check()
 }
 
-// A sink that leaves its prefix without a drain says so, and its remedy works.
+// A sink that leaves its prefix without a drain is refused, and its remedies work.
 func leftStaged(t *testing.T, p *place) {
 	for _, from := range []string{"log", "backup", "drain"} {
 		p.bucket = p.NewBucket(t)
@@ -418,8 +413,9 @@ func leftStaged(t *testing.T, p *place) {
 				stream.ForEach(stream.From(top, "in", files.Follow(format.Text(), f.file)), "other", func(context.Context, string) error { return nil })
 				return start(t, top, append(options, askback.WithSavepoint(slices.Max(all())))...)
 			}
-			for _, choices := range [][]askback.Option{nil, {askback.WithDropState("out")}} { // dormant, or dropped
-				r = without(append(choices, f.options[0])...)
+			without().says("drain the job before you remove it")
+			for _, choice := range []askback.Option{askback.WithKeepState("out"), askback.WithDropState("out")} {
+				r = without(choice, f.options[0])
 				r.await("a word of the staged records", func() bool { return told.Load() > 0 })
 				r.stop()
 				told.Store(0)
@@ -428,11 +424,16 @@ func leftStaged(t *testing.T, p *place) {
 		}
 		p.bucket = p.NewBucket(t)
 		f.add(1)
-		r = f.start(1, format.Text(), s3.AtLeastOnce(), s3.RollEvery(time.Millisecond))
-		r.await("the new line", func() bool { return slices.Contains(p.lines(), f.want[len(f.want)-1]) })
-		if r.stop(); (told.Load() == 0) != (from == "drain") {
-			t.Errorf("%d warnings after a %s", told.Load(), from)
+		options := []s3.Option{s3.AtLeastOnce(), s3.RollEvery(time.Millisecond)}
+		if from != "drain" {
+			r = f.start(1, format.Text(), options...)
+			r.says("staged and not published in s3://" + old + "/out/")
+			<-r.ended
+			options = append(options, s3.TakeOver())
 		}
+		r = f.start(1, format.Text(), options...)
+		r.await("the new line", func() bool { return slices.Contains(p.lines(), f.want[len(f.want)-1]) })
+		r.stop()
 		p.bucket, f.want = old, f.want[:len(f.want)-1]
 		top := stream.New("job")
 		stream.To(stream.From(top, "in", stream.Slice[string]()), "out", s3.Write(p.config(), format.Text(), p.at("out"), s3.TakeOver()))
@@ -466,11 +467,7 @@ func ownOutput(t *testing.T, p *place) {
 			store.ServeHTTP(w, r)
 		}
 	})
-	var told atomic.Int32
-	below("another", counting("allow the source to list "+p.at("_askback/out/_jobs/"), &told)).says("<nil>")
-	if told.Load() != 1 {
-		t.Errorf("%d warnings without the right to list", told.Load())
-	}
+	below("another").says("<nil>")
 	p.front.Set(nil)
 	p.remove("out/a/")
 	p.Put(t, p.bucket, "out/_raw=1/_askback/other/out/head-0", []byte("{}"))

@@ -15,6 +15,7 @@ import (
 	"github.com/askback/askback/internal/connector/scan"
 	"github.com/askback/askback/internal/connector/source"
 	"github.com/askback/askback/internal/row"
+	"github.com/askback/askback/internal/stored/rules"
 )
 
 // A Source reads the records of objects. Read and Watch make one, and its chained methods set it up. It is
@@ -53,6 +54,7 @@ func Read[T any](c Config, f format.Format[T], prefix string) *Source[T] {
 
 // Watch is Read for a folder to which objects are added, under any keys. It never ends. Of the objects that one
 // listing finds it reads the oldest first. An object that gets other content after it was read is read again, whole.
+// Of one that is replaced before the source has begun it, only the new content is read.
 func Watch[T any](c Config, f format.Format[T], prefix string) *Source[T] {
 	s := Read(c, f, prefix)
 	s.set.watch = true
@@ -136,7 +138,7 @@ func (s *sourceOptions) open(task bolt.Task) (connect.Input[source.InPlace, posi
 	if err != nil {
 		return nil, err
 	}
-	in := &input{sourceOptions: s, bucket: b}
+	in := &input{sourceOptions: s, bucket: b, refusesRisks: rules.Rules(task.Rules).RefusesRisks()}
 	in.selection, err = newSelection(s, b, key)
 	if err = cmp.Or(err, s.check()); err != nil {
 		return nil, fmt.Errorf("source %s: %w", s.address, err)

@@ -104,7 +104,6 @@ func (s staging) read(ctx context.Context, key string, into *bytes.Buffer) (vers
 type census struct {
 	number int64     // the highest of a part
 	used   time.Time // the last change of a head with a commit; zero if there is none
-	staged time.Time // the beginning of the oldest part that is not published; zero if there is none
 	full   bool      // some head is not Lean
 }
 
@@ -123,9 +122,6 @@ func (s staging) census(ctx context.Context, except int) (c census, err error) {
 	})
 	for i, h := range heads {
 		c.number = max(c.number, h.Number)
-		if len(h.Parts) > 0 && (c.staged.IsZero() || h.Parts[0].Since.Before(c.staged)) {
-			c.staged = h.Parts[0].Since
-		}
 		c.full = c.full || h.Version > 0 && !h.Lean
 		if (h.Position != "" || h.Number > 0) && cells[i].modified.After(c.used) {
 			c.used = cells[i].modified
@@ -179,11 +175,6 @@ func (o *output) locate(ctx context.Context) (staging, error) {
 
 func (o *output) defaults() (inside, outside staging) {
 	return o.stagingAt(o.bucket, insideRoot(o.prefix)), o.stagingAt(o.bucket, outsideRoot(o.prefix))
-}
-
-func (o *output) stagesInside() bool {
-	inside, _ := o.defaults()
-	return o.staging == inside
 }
 
 // checkChosen refuses to begin in a chosen staging while the sink's position and records are in a default one.

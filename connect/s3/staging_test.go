@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -14,6 +13,7 @@ import (
 	"time"
 
 	"github.com/askback/askback"
+	"github.com/askback/askback/connect/files"
 	"github.com/askback/askback/connect/s3"
 	"github.com/askback/askback/format"
 	"github.com/askback/askback/internal/testkit/must"
@@ -181,50 +181,41 @@ func TestSinkAtTheRootOfItsBucket(t *testing.T) {
 	}
 }
 
-// A script removes the table, and loads it again.
+// A consumer may have loaded and removed the objects, so a fresh run must declare that it writes them again.
 func TestFreshRunAfterTheTableIsRemoved(t *testing.T) {
 	p := inMemory(t)
-	var told atomic.Int32
-	load := func() *run {
+	load := func(options ...s3.Option) *run {
 		top := stream.New("job")
 		lines := stream.From(top, "in", stream.Slice("a", "b", "c", "d")).Rebalance()
-		stream.To(lines, "out", s3.Write(p.config(), format.Text(), p.at("out"))).Parallel(2)
-		return start(t, top, counting("none of its objects is left", &told))
+		stream.To(lines, "out", s3.Write(p.config(), format.Text(), p.at("out"), options...)).Parallel(2)
+		return start(t, top)
 	}
 	load().says("<nil>")
-	load().says("output exists already")
 	p.remove("out/")
-	load().says("<nil>")
-	if len(p.lines()) != 4 || told.Load() != 1 {
-		t.Errorf("%v, with %d warnings", p.lines(), told.Load())
+	load().says("declare the sink TakeOver")
+	load(s3.TakeOver()).says("<nil>")
+	if len(p.lines()) != 4 {
+		t.Error(p.lines())
 	}
 }
 
-// The script removes the table after a run that was killed. That once removed the staged records too.
-func TestFreshRunFindsStagedRecordsOfARemovedTable(t *testing.T) {
-	for _, option := range []s3.Option{s3.TakeOver(), s3.AtLeastOnce()} {
-		p := inMemory(t)
-		f := newFeed(t, p)
-		r := f.start(1, format.Text(), option, s3.RollEvery(time.Hour))
-		f.stage(r, 0)
-		r.stop()
-		head := p.Get(t, p.bucket, staging+"head-0") // a run knows its beginning only to the second
-		p.Put(t, p.bucket, staging+"head-0", regexp.MustCompile(`"since":"\d+`).ReplaceAll(head,
-			[]byte(`"since":"2020`)))
-		var told atomic.Int32
-		for range 2 {
-			top := stream.New("job")
-			sink := s3.Write(p.config(), format.Text(), p.at("out"), option)
-			stream.To(stream.From(top, "in", stream.Slice("a")), "out", sink).Parallel(1)
-			start(t, top, counting("remove both folders", &told)).says("<nil>")
-		}
-		if told.Load() != 1 {
-			t.Errorf("%d warnings", told.Load())
-		}
-	}
+// On a store without conditions a claim compares the head with the chunks. One that is gone is not passed over.
+func TestChunkRemovedWithoutConditions(t *testing.T) {
+	f := newFeed(t, inMemory(t))
+	f.front.Set(func(w http.ResponseWriter, r *http.Request, store http.Handler) {
+		r.Header.Del("If-Match")
+		r.Header.Del("If-None-Match")
+		store.ServeHTTP(w, r)
+	})
+	r := f.start(1, format.Text(), s3.AtLeastOnce(), s3.RollEvery(time.Hour))
+	f.stage(r, 0)
+	r.await("all lines to be staged", f.lastIsStaged)
+	r.stop()
+	f.remove(staging + "0/")
+	f.start(1, format.Text(), s3.AtLeastOnce(), atOnce).says("is gone or damaged")
 }
 
-// A sink without a position notices that its staged records are gone.
+// A sink without a position fails if its staged records are gone.
 func TestStagingRemovedUnderAtLeastOnce(t *testing.T) {
 	f, backups := newFeed(t, inMemory(t)), t.TempDir()
 	f.options = []askback.Option{askback.WithSavepointEvery(backups, 50*time.Millisecond, 0)}
@@ -235,9 +226,25 @@ func TestStagingRemovedUnderAtLeastOnce(t *testing.T) {
 	r.await("a later backup", func() bool { return count() > before+1 })
 	r.stop()
 	f.remove(staging)
-	var told atomic.Int32
-	f.options = []askback.Option{counting("head-0 is missing", &told)}
-	f.start(1, format.Text(), s3.AtLeastOnce()).await("the warning", func() bool { return told.Load() > 0 })
+	f.options = nil
+	r = f.start(1, format.Text(), s3.AtLeastOnce())
+	r.says("head-0 is missing")
+	<-r.ended
+	f.add(1)
+	r = f.start(1, format.Text(), s3.AtLeastOnce(), s3.TakeOver(), atOnce)
+	r.await("the new line", func() bool { return slices.Contains(f.lines(), f.want[len(f.want)-1]) })
+}
+
+// A drain publishes all records, so the next program need not have the sink.
+func TestSinkIsRemovedAfterADrain(t *testing.T) {
+	f := newFeed(t, inMemory(t))
+	f.write()
+	f.add(1)
+	var got atomic.Bool
+	top := stream.New("job")
+	lines := stream.From(top, "in", files.Follow(format.Text(), f.file))
+	stream.ForEach(lines, "other", func(context.Context, string) error { got.Store(true); return nil })
+	start(t, top, askback.WithDir(f.dir)).await("the new line", got.Load)
 }
 
 // Snapshots do not make a trickle commit, and that is no problem of the job. A savepoint does not wait for it.

@@ -20,8 +20,7 @@ import (
 
 // upload makes the object of each folder, unless it is there. Up to atOnce of them are on their way while the next one
 // is made. The format is called on the caller's goroutine, which guards against its panics.
-func (o *output) upload(ctx context.Context, f form, folders map[string][]*io.SectionReader,
-	name string, doubt func()) error {
+func (o *output) upload(ctx context.Context, f form, folders map[string][]*io.SectionReader, name string) error {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	var uploads sync.WaitGroup
@@ -39,7 +38,7 @@ func (o *output) upload(ctx context.Context, f form, folders map[string][]*io.Se
 			break
 		}
 		uploads.Go(func() {
-			_, err := o.bucket.Put(ctx, key, o.conditions().of(bucket.Absent), object, size, bucket.OnDoubt(doubt))
+			_, err := o.bucket.Put(ctx, key, o.conditions().of(bucket.Absent), object, size)
 			if err != nil && !bucket.Changed(err) {
 				fail(err)
 			}

@@ -66,6 +66,7 @@ type Bucket struct {
 
 	config Config
 	google *atomic.Bool // an answer has come from Google Cloud Storage, for this bucket or one beside it
+	r2     atomic.Bool  // one has come from Cloudflare
 	mu     sync.Mutex
 	client *s3.Client // nil until it is needed, and after its credentials were refused
 	http   *http.Client
@@ -169,7 +170,7 @@ func (b *Bucket) connect(ctx context.Context) (*s3.Client, error) {
 			limitChecksums(o, found.ConfigSources)
 		}
 		o.HTTPSignerV4 = signer{o.HTTPSignerV4, b.google}
-		o.APIOptions = append(o.APIOptions, b.config.addEncryption, b.addGoogleDetection)
+		o.APIOptions = append(o.APIOptions, b.config.addEncryption, b.addDetection)
 		if b.config.Client != nil {
 			b.config.Client(o)
 		}

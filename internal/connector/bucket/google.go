@@ -2,7 +2,6 @@ package bucket
 
 import (
 	"cmp"
-	"context"
 	"crypto/hmac"
 	"crypto/sha256"
 	"fmt"
@@ -14,7 +13,6 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/smithy-go/middleware"
-	smithyhttp "github.com/aws/smithy-go/transport/http"
 )
 
 // This file makes conditional writes work on Google Cloud Storage. That store ignores If-Match and If-None-Match on
@@ -24,21 +22,6 @@ import (
 
 // generationMark begins a version that is a generation.
 const generationMark = "generation="
-
-// addGoogleDetection recognizes the store by a header of all its answers, whatever the name of its endpoint is.
-// The sink and savepoints both read before their first conditional write, if only in a bucket beside this one.
-func (b *Bucket) addGoogleDetection(stack *middleware.Stack) error {
-	step := func(ctx context.Context, in middleware.DeserializeInput, next middleware.DeserializeHandler) (
-		middleware.DeserializeOutput, middleware.Metadata, error) {
-		out, metadata, err := next.HandleDeserialize(ctx, in)
-		answer, _ := out.RawResponse.(*smithyhttp.Response)
-		if err == nil && answer != nil && answer.Header.Get("X-Guploader-Uploadid") != "" {
-			b.google.Store(true)
-		}
-		return out, metadata, err
-	}
-	return stack.Deserialize.Add(middleware.DeserializeMiddlewareFunc("askback:Google", step), middleware.After)
-}
 
 // versionOf returns what the condition of a Put must name to replace the object of an answer.
 func versionOf(etag string, answer middleware.Metadata) string {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"iter"
-	"net"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -42,29 +41,11 @@ func (b *Bucket) List(ctx context.Context, prefix string) iter.Seq2[Object, erro
 // Absent is the condition of Put that no object has the key.
 const Absent = "*"
 
-// OnDoubt has a Put call f before it repeats a request that may have succeeded.
-func OnDoubt(f func()) func(*s3.Options) {
-	return func(o *s3.Options) { o.Retryer = doubter{o.Retryer, f} }
-}
-
-type doubter struct {
-	aws.Retryer
-	doubt func()
-}
-
-func (d doubter) RetryDelay(attempt int, err error) (time.Duration, error) {
-	dial, _ := errors.AsType[*net.OpError](err)
-	if e := describe("", err); e.Code != "SlowDown" && e.Status/100 != 4 && (dial == nil || dial.Op != "dial") {
-		d.doubt()
-	}
-	return d.Retryer.RetryDelay(attempt, err)
-}
-
 // Put writes an object of up to 5 GiB, whole or not at all, and returns its version. The condition is
 // Absent, the version that it replaces, or "" for none. A version is the ETag, except at Google; see versionOf.
 //
 // A request whose answer is lost is repeated. So the object that fails a condition may be this very one.
-func (b *Bucket) Put(ctx context.Context, key, condition string, content io.ReaderAt, size int64, options ...func(*s3.Options)) (etag string, err error) {
+func (b *Bucket) Put(ctx context.Context, key, condition string, content io.ReaderAt, size int64) (etag string, err error) {
 	in := s3.PutObjectInput{Bucket: &b.Name, Key: &key, ContentLength: &size}
 	if condition == Absent {
 		in.IfNoneMatch = &condition
@@ -73,7 +54,7 @@ func (b *Bucket) Put(ctx context.Context, key, condition string, content io.Read
 	}
 	err = b.Do(ctx, "write", key, func(c *s3.Client) error {
 		in.Body = io.NewSectionReader(content, 0, size)
-		out, err := c.PutObject(ctx, &in, options...)
+		out, err := c.PutObject(ctx, &in)
 		if err == nil {
 			if etag = aws.ToString(out.ETag); etag == "" {
 				err = errors.New("the answer has no ETag: is the endpoint that of S3?")
@@ -125,7 +106,14 @@ func (r *Reader) open() error {
 		in.Range = new(fmt.Sprintf("bytes=%d-", r.at))
 	}
 	return r.of.Do(r.ctx, "read", r.Key, func(c *s3.Client) error {
+		known := r.of.IsGoogle()
 		out, err := c.GetObject(r.ctx, &in)
+		if !known && r.of.IsGoogle() { // the request has lacked Accept-Encoding, so the object may have been unpacked
+			if err == nil {
+				out.Body.Close()
+			}
+			out, err = c.GetObject(r.ctx, &in)
+		}
 		if err != nil {
 			return err
 		}

@@ -71,6 +71,37 @@ func TestOddFolders(t *testing.T) {
 	}
 }
 
+// Google refuses a condition on a multipart upload, and R2 parts of different sizes.
+func TestMultipartRulesOfProviders(t *testing.T) {
+	for header, want := range map[string]string{"X-Guploader-Uploadid": "[8 1]", "Cf-Ray": "[9]"} {
+		var mebibytes []int64
+		front := s3test.InMemory(t).Front(t)
+		s3test.Setenv(t, front.URL)
+		front.Set(func(w http.ResponseWriter, r *http.Request, store http.Handler) {
+			w.Header().Set(header, "1")
+			switch kindOf(r) {
+			case "begin":
+				fmt.Fprint(w, "<InitiateMultipartUploadResult><UploadId>1</UploadId></InitiateMultipartUploadResult>")
+			case "part":
+				mebibytes = append(mebibytes, must.Get(io.Copy(io.Discard, r.Body))>>20)
+			case "complete":
+				if conditional := r.Header.Get("If-None-Match") != ""; conditional != (header == "Cf-Ray") {
+					t.Errorf("%s: the upload has a condition: %t", header, conditional)
+				}
+				fmt.Fprint(w, "<CompleteMultipartUploadResult></CompleteMultipartUploadResult>")
+			default:
+				store.ServeHTTP(w, r)
+			}
+		})
+		p := must.Get(s3store.Open("s3://b/dir"))
+		must.Do(t, p.Create(t.Context(), "s3://b/dir/f", placetest.Fill(placetest.Content(twoParts))))
+		must.Do(t, p.Close())
+		if fmt.Sprint(mebibytes) != want {
+			t.Errorf("%s: parts of %v MiB, want %s", header, mebibytes, want)
+		}
+	}
+}
+
 func TestStore(t *testing.T) {
 	suite.System(t)
 	store := s3test.Start(t)

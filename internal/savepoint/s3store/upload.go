@@ -23,6 +23,8 @@ const (
 	firstParts = 8 << 20
 	doubleAt   = 2000
 	maxParts   = 10_000
+	// R2 demands parts of equal size. These give as much.
+	equalParts = 50 << 20
 
 	// markName is the metadata by which an upload knows its own object.
 	markName = "askback-upload"
@@ -98,9 +100,13 @@ func outlasting(ctx context.Context) (context.Context, func()) {
 
 func (u *upload) Write(p []byte) (n int, err error) {
 	for n < len(p) {
-		size := firstParts << (len(u.parts) / doubleAt)
+		size := u.partSize()
 		if len(u.next) >= size {
-			if err := u.send(); err != nil {
+			next := u.send
+			if u.id == nil {
+				next = u.begin // its answer tells which store this is
+			}
+			if err := next(); err != nil {
 				return n, err
 			}
 			continue
@@ -109,6 +115,13 @@ func (u *upload) Write(p []byte) (n int, err error) {
 		u.next, n = append(u.next, p[n:n+more]...), n+more
 	}
 	return n, nil
+}
+
+func (u *upload) partSize() int {
+	if u.id != nil && u.bucket.IsR2() {
+		return equalParts
+	}
+	return firstParts << (len(u.parts) / doubleAt)
 }
 
 func (u *upload) begin() error {
@@ -131,10 +144,7 @@ func (u *upload) begin() error {
 // send waits for the part that is on its way, and sends the next one.
 func (u *upload) send() error {
 	err := u.await()
-	switch {
-	case err == nil && u.id == nil:
-		err = u.begin()
-	case err == nil && len(u.parts) == maxParts:
+	if err == nil && len(u.parts) == maxParts {
 		err = errors.New("a savepoint in S3 holds at most 484 GiB: write this one to a disk")
 	}
 	if err != nil {
@@ -186,8 +196,12 @@ func (u *upload) finish(late context.Context) error {
 			_, err = c.PutObject(u.ctx, &s3.PutObjectInput{
 				Bucket: &u.bucket.Name, Key: &u.key, IfNoneMatch: new(bucket.Absent), Metadata: map[string]string{markName: u.mark}, Body: bytes.NewReader(u.next)})
 		} else {
-			_, err = c.CompleteMultipartUpload(u.ctx, &s3.CompleteMultipartUploadInput{
-				Bucket: &u.bucket.Name, Key: &u.key, IfNoneMatch: new(bucket.Absent), UploadId: u.id, MultipartUpload: &types.CompletedMultipartUpload{Parts: u.parts}})
+			in := s3.CompleteMultipartUploadInput{
+				Bucket: &u.bucket.Name, Key: &u.key, UploadId: u.id, MultipartUpload: &types.CompletedMultipartUpload{Parts: u.parts}}
+			if !u.bucket.IsGoogle() { // which refuses any condition on a multipart upload
+				in.IfNoneMatch = new(bucket.Absent)
+			}
+			_, err = c.CompleteMultipartUpload(u.ctx, &in)
 		}
 		return err
 	})
