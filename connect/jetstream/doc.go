@@ -136,7 +136,7 @@
 //
 // Of the holes that a stream had when the source began only the number is kept. A message that is
 // lost among them is noticed at the last of them, after later messages were emitted. If their list
-// exceeds max_payload, at about 100,000 by default, and From or Since begins behind the stream's first
+// exceeds half of max_payload, at about 60,000 by default, and From or Since begins behind the stream's first
 // message, each hole is a MissingError.
 //
 // A mirror with a filter has holes for what it leaves out. A message that the mirror takes after

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -105,12 +104,9 @@ func firstSince(ctx context.Context, leader *streamLeader, info *jetstream.Strea
 // listedHoles is the most holes whose numbers are asked for. A test lowers it.
 var listedHoles = 1 << 20
 
-// canListHoles reports whether the numbers of a stream's holes fit into one answer. An answer above max_payload would
-// cut the link of a leaf node.
+// canListHoles reports whether the numbers of a stream's holes may be asked for.
 func (l *streamLeader) canListHoles(state *jetstream.StreamState) bool {
-	const rest = 32 << 10 // bytes for the stream's settings and state
-	each := len(strconv.FormatUint(state.LastSeq, 10)) + len(",")
-	return state.NumDeleted <= min(listedHoles, max(0, int(l.Conn.MaxPayload())-rest)/each)
+	return state.NumDeleted <= listedHoles && l.ListsHoles(*state)
 }
 
 // count notes how many holes the stream has between two sequence numbers, both included. Where that is not known it notes
