@@ -14,7 +14,7 @@ var withoutPosition = map[string]func(*trial){
 // mayRepeat lets the output have twice the records that a run has yet to emit.
 func (c *trial) mayRepeat(r run) { c.again = c.records.texts[r.status().Emitted:] }
 
-// finishFrom lets a start from a savepoint that the output is ahead of come to its end, once the user has accepted that.
+// finishFrom lets a start from a savepoint that the output is ahead of come to its end, with --write-again.
 func (c *trial) finishFrom(savepoint string, tasks int) {
 	if !c.repeats {
 		c.dir = c.t.TempDir()
@@ -93,7 +93,7 @@ func logWentBackGoesOn(c *trial) {
 	c.finishReversed(emitted)
 }
 
-// changedProgramGoesOn changes it right after the crash, or after a drain that ends before the point of the crash.
+// changedProgramGoesOn changes it right after the crash, or after a drain that follows the crash.
 func changedProgramGoesOn(c *trial) {
 	c.sub("crashed", func(c *trial) {
 		_, emitted := c.forkAhead(settings{Moves: true, Lazy: true})
@@ -102,6 +102,7 @@ func changedProgramGoesOn(c *trial) {
 	c.sub("drained", func(c *trial) {
 		_, emitted := c.forkAhead(settings{Moves: true, Lazy: true})
 		r := c.start(settings{Moves: true})
+		r.allow(emitted) // the drain waits for what the sink has sent
 		close(r.drain)
 		c.await(r, "the drain", func(status) bool { return false })
 		c.finishReversed(emitted)

@@ -168,7 +168,8 @@ func (k *connector) run(ctx context.Context, t *testing.T, set settings, of *rec
 		defer close(r.ended)
 		report, err := askback.Run(ctx, top, append(options, askback.WithJob(&r.job), askback.WithDir(set.Dir), askback.WithSnapshotEvery(every), askback.WithStopTimeout(patience/2),
 			askback.WithLogger(slog.New(slog.NewTextHandler(cmp.Or(set.log, io.Discard), &slog.HandlerOptions{Level: slog.LevelDebug}))),
-			askback.OnLost(r.lost), inject.Option[askback.Option](func(f *inject.Faults) { f.Started = append(f.Started, r.started) }))...)
+			askback.OnLost(r.lost),
+			inject.Option[askback.Option](func(f *inject.Faults) { f.Started = append(f.Started, r.started) }))...)
 		var stuck *askback.StuckError
 		if ctx.Err() != nil && errors.Is(err, context.Canceled) && !errors.As(err, &stuck) {
 			err = nil

@@ -7,6 +7,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/bolt/bolttest"
+	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/internal/task/guard"
 	"github.com/askback/askback/msgid"
@@ -74,6 +75,17 @@ type writer[T any] struct {
 
 var zombieChannel = msgid.Channel{Source: msgid.Alias{Operator: "records"}, Target: msgid.Alias{Operator: "sink"}}
 
+// taskless is the context of a writer that the suite calls itself. Its tuples have no checksums, and a sink does not
+// take it for the context of a wrapper.
+type taskless struct{ bolt.Context }
+
+// Adopt implements gather.Adopter.
+func (taskless) Adopt(step string, h gather.Heir) gather.Move {
+	m := gather.Adopt(nil, step, h)
+	m.Here = func() gather.Check { return gather.Check{} }
+	return m
+}
+
 // start restores a new writer from the durable snapshot. It shares nothing in memory with the others.
 func (w *writer[T]) start() error {
 	w.w, w.next, w.failed = w.of.Open(w.c.t, w.c.Address).New(), w.covered, nil
@@ -84,7 +96,7 @@ func (w *writer[T]) start() error {
 		ctx.Who.Run = 0
 	}
 	if p, ok := w.w.(bolt.Preparer); ok {
-		if err := p.Prepare(ctx); err != nil {
+		if err := p.Prepare(taskless{ctx}); err != nil {
 			return err
 		}
 	}

@@ -50,6 +50,7 @@ type Config struct {
 	// MaxValues and MaxBytes bound a batch. The defaults are 1,000 and 1 MiB. A larger value goes alone.
 	MaxValues, MaxBytes int
 	// Interval is the least time between two rounds of batches that are not full, at most a minute.
+	// At most 1 MiB waits from each upstream task, so larger batches also need askback.WithWindow.
 	// It does not hold for a backlog, in a drain, or while a task repeats earlier work.
 	Interval time.Duration
 

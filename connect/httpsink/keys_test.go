@@ -304,8 +304,8 @@ func TestDistinct(t *testing.T) {
 	for i, x := range []struct {
 		from  askback.Option
 		tasks int
-	}{{askback.WithSavepoint(files[0]), 2}, {askback.WithSavepoint(files[0]), 3}, {dirs[0], 1}, {askback.WithFrameSize(3), 2},
-		{askback.WithSavepoint(files[1]), 2}, {dirs[1], 1}, {unsaved, 1}} {
+	}{{askback.WithSavepoint(files[0]), 2}, {askback.WithSavepoint(files[0]), 3}, {dirs[0], 1},
+		{askback.WithFrameSize(3), 2}, {askback.WithSavepoint(files[1]), 2}, {dirs[1], 1}, {unsaved, 1}} {
 		source.declare(t, s.sink(httpsink.Config{Distinct: "events"}), x.tasks).start(x.from).finish()
 		if len(s.events()) != 30 {
 			t.Errorf("start %d: %d events", i, len(s.events()))

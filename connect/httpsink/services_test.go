@@ -42,7 +42,7 @@ func TestClickHouseStoresEqualBatches(t *testing.T) {
 			case !knowsSetting && q.Has("deduplicate_insert"):
 				http.Error(w, "Code: 115. DB::Exception: Unknown setting 'deduplicate_insert'", http.StatusNotFound)
 			case bytes.Contains(body, []byte(`"N":2`)):
-				http.Error(w, "Code: 469. DB::Exception: Constraint is violated at row 1", http.StatusInternalServerError)
+				http.Error(w, "Code: 469. DB::Exception: Constraint is violated", http.StatusInternalServerError)
 			case keepsAll || !seen[string(body)]:
 				seen[string(body)] = true
 				rows++
@@ -116,7 +116,8 @@ func TestLoki(t *testing.T) {
 		w.WriteHeader(status)
 	})
 	entries := format.Func(nil, func(dst []byte, e event) ([]byte, error) {
-		entry := httpsink.LokiEntry{Stream: map[string]string{"app": "shop"}, Values: [][2]string{{fmt.Sprint(e.N), e.Key}}}
+		entry := httpsink.LokiEntry{Stream: map[string]string{"app": "shop"}}
+		entry.Values = [][2]string{{fmt.Sprint(e.N), e.Key}}
 		return append(dst, must.Get(json.Marshal(entry))...), nil
 	})
 	j := declare(t, events(3, 3), httpsink.Sink(httpsink.Loki(url), entries)).withDeadLetters().start()

@@ -33,7 +33,7 @@ type SinkConfig struct {
 	// which is JetStream's default too.
 	Window time.Duration
 	// AtLeastOnce publishes one message at a time, with no id but its own. The strategies barrier,
-	// acker and none need it. Under ack the sink adds no id in any case; see docs/connect/jetstream.md.
+	// acker and none need it. Under ack the sink adds no id in any case.
 	AtLeastOnce bool
 	// Domain is the JetStream domain of the stream. Default: that of the server to which Conn leads.
 	Domain string

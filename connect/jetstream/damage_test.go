@@ -90,7 +90,8 @@ func TestServerReportsLoss(t *testing.T) {
 			url, stop := serve(t, dir, 0)
 			_, js := connect(t, url)
 			// This limit makes the files small.
-			s := must.Get(js.CreateStream(t.Context(), natsjs.StreamConfig{Name: "s", Subjects: []string{"s.>"}, MaxBytes: 120 << 10}))
+			config := natsjs.StreamConfig{Name: "s", Subjects: []string{"s.>"}, MaxBytes: 120 << 10}
+			s := must.Get(js.CreateStream(t.Context(), config))
 			for i := range orders {
 				must.Get(js.Publish(t.Context(), "s.eu", fmt.Appendf(nil, "order-%03d%900s", i, "")))
 			}

@@ -1,6 +1,6 @@
 // Package jetstream reads JetStream streams, each message exactly once by its sequence number, and
-// publishes to them, each tuple exactly once. The manual is docs/connect/jetstream.md: settings
-// and permissions, options, guarantees, failures, limits and errors.
+// publishes to them, each tuple exactly once. The manual is docs/connect/jetstream.md: setup,
+// permissions, the guarantee and what it assumes.
 //
 // Beside the package of the same name in nats.go, import one of the two under another name:
 //

@@ -36,7 +36,8 @@ func (c *counter) Next(_ context.Context, out func(int)) error {
 }
 
 // publishUpTo runs a job until it has read the numbers below a limit, and drains it.
-func publishUpTo(t *testing.T, c SinkConfig, dir, prefix string, limit numbers, ownIDs bool, more ...askback.Option) error {
+func publishUpTo(t *testing.T, c SinkConfig, dir, prefix string, limit numbers, ownIDs bool,
+	more ...askback.Option) error {
 	top, read := stream.New("copy"), make(chan struct{})
 	drain := sync.OnceFunc(func() { close(read) })
 	if limit == 0 {

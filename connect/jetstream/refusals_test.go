@@ -137,7 +137,8 @@ func TestWriteAgainAcceptsALostStream(t *testing.T) {
 	config := must.Get(js.Stream(t.Context(), c.Stream)).CachedInfo().Config
 	check(t, js.DeleteStream(t.Context(), c.Stream))
 	must.Get(js.CreateStream(t.Context(), config))
-	if err := publishUpTo(t, c, dir, "a", 4, false); err == nil || !strings.Contains(err.Error(), "give --write-again out") {
+	err := publishUpTo(t, c, dir, "a", 4, false)
+	if err == nil || !strings.Contains(err.Error(), "give --write-again out") {
 		t.Fatalf("error %v", err)
 	}
 	has(t, js, c)

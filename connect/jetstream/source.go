@@ -48,7 +48,10 @@ const (
 )
 
 // A Source reads a JetStream stream. Messages and Spout make one, its chained methods set it up, and it is not to be changed
-// once a topology runs. The type parameter is what New returns: a stream.Reader[Message], or a spout.Spout.
+// once a topology runs. Its stream, Subjects, Ends, BySubject and Lines must stay the same in a deploy. Every task
+// receives all selected messages and drops those of the others, so more tasks do not read faster.
+//
+// The type parameter is what New returns: a stream.Reader[Message], or a spout.Spout.
 type Source[R any] struct {
 	input
 	task func(*input) R
@@ -124,6 +127,7 @@ func (s *Source[R]) Lines() *Source[R] { s.lines = true; return s }
 // before From or Since. Without it the
 // stream is emptied by its own limits only, and is full, or forgets messages that were not read. The messages go some minutes after they were read, on a server that syncs its disk
 // late. One task reads then, which must be the stream's only reader. It needs a strategy that keeps a log of spouts: none is refused.
+// The user must be allowed to publish to $JS.API.STREAM.PURGE and the stream's name.
 func (s *Source[R]) Purge() *Source[R] { s.purges = true; return s }
 
 // Verify implements bolt.Verifier.

@@ -291,7 +291,8 @@ func (in *input) newPartitions(r listing.Round, known connect.Known[position], o
 		}
 		if keys[o.Key] && !in.watch && !in.skipLost && in.refusesRisks {
 			return nil, bolt.Permanent(fmt.Errorf("%s was replaced while the source was listing its input, and both "+
-				"versions would be read: leave it out with Exclude, or accept that with SkipLost", in.bucket.Address(o.Key)))
+				"versions would be read: leave it out with Exclude, or accept that with SkipLost",
+				in.bucket.Address(o.Key)))
 		}
 		start := position{File: &listed{Size: o.Size, Modified: o.Time / int64(time.Second)}}
 		all = append(all, connect.Partition[position]{Name: nameOf(o.ID), End: o.Size, Start: start, Group: o.Key})

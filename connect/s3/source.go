@@ -46,7 +46,7 @@ type sourceOptions struct {
 //
 // Records, compression and encodings are those of files.Read. Each object is a partition, and a task reads its
 // objects in the order of their keys. One that is damaged, or is gone before its end, fails the topology, unless
-// the source has DeadLetters. docs/connect/watch.md has the rules and the limits.
+// the source has DeadLetters. docs/connect/files.md has the rules and the limits.
 func Read[T any](c Config, f format.Format[T], prefix string) *Source[T] {
 	set, untyped := newSource(c, source.FormatOf(f), prefix)
 	return &Source[T]{(*connect.Source[T])(unsafe.Pointer(untyped)), set}
@@ -117,6 +117,7 @@ func (s *Source[T]) Delete() *Source[T] { s.set.remove = true; return s }
 
 // MoveTo is Delete that first copies the object to a folder of the same store, s3://bucket/key, under its key from the
 // source's folder. A key that is taken there gets a number. The folder may be within that of the source.
+// An object above 5 GiB cannot be moved.
 func (s *Source[T]) MoveTo(folder string) *Source[T] { s.set.moveTo = &folder; return s }
 
 func (s *sourceOptions) tidies() bool { return s.remove || s.moveTo != nil }

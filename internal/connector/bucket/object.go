@@ -45,7 +45,8 @@ const Absent = "*"
 // Absent, the version that it replaces, or "" for none. A version is the ETag, except at Google; see versionOf.
 //
 // A request whose answer is lost is repeated. So the object that fails a condition may be this very one.
-func (b *Bucket) Put(ctx context.Context, key, condition string, content io.ReaderAt, size int64) (etag string, err error) {
+func (b *Bucket) Put(ctx context.Context, key, condition string, content io.ReaderAt, size int64) (
+	etag string, err error) {
 	in := s3.PutObjectInput{Bucket: &b.Name, Key: &key, ContentLength: &size}
 	if condition == Absent {
 		in.IfNoneMatch = &condition

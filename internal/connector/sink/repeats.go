@@ -22,7 +22,7 @@ func (s *Idempotent) judgeSavepoint(all []Saved) error {
 	refuse := func(facts, remedy string) error {
 		return bolt.Permanent(&failure.Error{
 			Cause:  failure.OutputDiffers,
-			Err:    fmt.Errorf("sink %q: %s, so the receiver may get values twice, under new idempotency keys", step, facts),
+			Err:    fmt.Errorf("sink %q: %s, so the receiver may get values twice, under new keys", step, facts),
 			Remedy: fmt.Sprintf("%s, give --write-again %s", remedy, step),
 		})
 	}

@@ -196,8 +196,8 @@ func (u *upload) finish(late context.Context) error {
 			_, err = c.PutObject(u.ctx, &s3.PutObjectInput{
 				Bucket: &u.bucket.Name, Key: &u.key, IfNoneMatch: new(bucket.Absent), Metadata: map[string]string{markName: u.mark}, Body: bytes.NewReader(u.next)})
 		} else {
-			in := s3.CompleteMultipartUploadInput{
-				Bucket: &u.bucket.Name, Key: &u.key, UploadId: u.id, MultipartUpload: &types.CompletedMultipartUpload{Parts: u.parts}}
+			in := s3.CompleteMultipartUploadInput{Bucket: &u.bucket.Name, Key: &u.key, UploadId: u.id}
+			in.MultipartUpload = &types.CompletedMultipartUpload{Parts: u.parts}
 			if !u.bucket.IsGoogle() { // which refuses any condition on a multipart upload
 				in.IfNoneMatch = new(bucket.Absent)
 			}
