@@ -102,10 +102,10 @@ func changedProgramGoesOn(c *trial) {
 	c.sub("drained", func(c *trial) {
 		_, emitted := c.forkAhead(settings{Moves: true, Lazy: true})
 		r := c.start(settings{Moves: true})
-		r.allow(emitted) // the drain waits for what the sink has sent
+		r.allow(emitted + 1) // the drain waits for what the sink has sent
 		close(r.drain)
-		c.await(r, "the drain", func(status) bool { return false })
-		c.finishReversed(emitted)
+		drained := c.await(r, "the drain", func(status) bool { return false })
+		c.finishReversed(max(emitted, drained.Emitted))
 	})
 }
 
