@@ -79,8 +79,12 @@ func WithPrefix(prefix string) Option { return func(c *config) { c.run.Prefix = 
 // WithStrategy sets the recovery strategy. Default strategy.Backtrack.
 func WithStrategy(s strategy.Strategy) Option { return func(c *config) { c.run.Strategy = s } }
 
-// WithDurability sets what the log survives. Default Process. With WithServer, Power holds only if that server has
-// "sync_interval: always" in its jetstream block, which a client cannot find out.
+// WithDurability sets what the log survives. By default a run with WithDir has Power: it syncs its store before it
+// writes, releases, answers or shows anything outside. Process leaves these syncs out.
+//
+// With WithServer the log survives a power cut if that server has "sync_interval: always" in its jetstream block,
+// which a client cannot find out. Power states that it has, so that the run purges its log and releases its input
+// without delay. Process lets a run go on from a log that has lost its newest entries.
 func WithDurability(d Durability) Option { return func(c *config) { c.run.Durability = string(d) } }
 
 // WithTransport sets the way that tuples take from task to task. Default Memory, which is faster. Over NATS, the tuples of a

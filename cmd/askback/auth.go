@@ -73,7 +73,6 @@ then gives them their files.`,
 	flags.DurationVar(&o.UserValidity, "user-validity", auth.UserValidity, `how long credentials hold; "askback auth renew" makes new ones`)
 	flags.Var(&payload, "max-payload", "the longest message that the servers take")
 	flags.IntVar(&o.MaxConnections, "max-connections", 4096, "how many clients each server takes; workers may have three quarters of them")
-	flags.BoolVar(&o.SyncAlways, "sync-always", false, "survive power cuts: servers sync to the disk before they acknowledge; start nimbus with --durability power")
 	flags.StringVar(&o.Installed, "installed", "", "directory in which each server's files will lie on its host (default: DIR)")
 	flags.StringVar(&o.StoreDir, "store", "", `directory in which servers keep their streams (default: "store" in --installed)`)
 	pods.bind(cmd)

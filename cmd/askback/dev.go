@@ -18,6 +18,7 @@ import (
 	"github.com/askback/askback/internal/base/interrupt"
 	"github.com/askback/askback/internal/base/numeral"
 	"github.com/askback/askback/internal/base/routine"
+	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/auth"
 	"github.com/askback/askback/internal/cluster/daemon"
@@ -107,7 +108,7 @@ func (d *devCluster) run(ctx context.Context) (err error) {
 		return err
 	}
 	connection := natscluster.Connection{Servers: server.URL()}
-	n, err := nimbus.New(nimbus.Config{Connection: connection, Name: "dev", Detection: d.detection, SyncInterval: syncInterval, Log: log.Named("nimbus")})
+	n, err := nimbus.New(nimbus.Config{Connection: connection, Name: "dev", Detection: d.detection, Durability: natslog.Power, Log: log.Named("nimbus")})
 	if err != nil {
 		return err
 	}

@@ -112,9 +112,6 @@ func storeStory(out io.Writer) func(error) {
 	}
 }
 
-// syncInterval is how often an open server syncs its store.
-const syncInterval = 10 * time.Second
-
 // startServer starts an open server on this machine. It calls onStore as embed.Options says.
 func startServer(listen, dir string, onStore func(error)) (*embed.Server, error) {
 	host, _, err := net.SplitHostPort(listen)
@@ -124,7 +121,7 @@ func startServer(listen, dir string, onStore func(error)) (*embed.Server, error)
 	if !natscluster.Loopback(host) {
 		return nil, usage(fmt.Errorf("--listen %.100s: %w", listen, errOpenServer))
 	}
-	s, err := embed.Start(embed.Options{Dir: dir, Listen: listen, SyncInterval: syncInterval, OnStore: onStore})
+	s, err := embed.Start(embed.Options{Dir: dir, Listen: listen, SyncAlways: true, OnStore: onStore})
 	if errors.Is(err, embed.ErrListen) {
 		err = fmt.Errorf("%w; is one running already? --listen 127.0.0.1:0 takes a free port", err)
 	}

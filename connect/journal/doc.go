@@ -1,10 +1,9 @@
 // Package journal makes input replayable that is not: it writes each message that is pushed over
 // HTTP or arrives on a plain NATS subject to a JetStream stream before it acknowledges it, and a
 // topology reads it from there (package connect/jetstream). Spark Streaming calls this a
-// write-ahead log. The manual is docs/connect/journal.md: subjects, options, guarantees, limits and
-// HTTP statuses.
+// write-ahead log. The manual is docs/connect/http.md.
 //
-// Webhook is all of that in one source; its manual is docs/connect/webhook.md:
+// Webhook is all of that in one source:
 //
 //	hooks := stream.From(t, "hooks", journal.Webhook("127.0.0.1:8080", format.JSON[Event]()))
 //

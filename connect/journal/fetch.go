@@ -55,8 +55,7 @@ func (r *receiver) info(ctx context.Context) (*jetstream.StreamInfo, error) {
 	if err := r.api().Ask(ctx, "STREAM.INFO", struct{}{}, &info); err != nil {
 		return nil, err
 	}
-	r.stored.raise(info.State.LastSeq)
-	return &info, nil
+	return &info, r.settle(ctx, info.State.LastSeq)
 }
 
 // get returns one request.

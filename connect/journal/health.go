@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"regexp"
 	"sync"
 	"time"
 
@@ -13,18 +12,11 @@ import (
 	"github.com/askback/askback/internal/transport/jsapi"
 )
 
-// What marks a GET as a health check. Go's client names the Referer when it follows a redirect.
-var (
-	healthPath  = regexp.MustCompile(`/(healthz?|healthcheck|readyz?)/?$`)
-	healthAgent = regexp.MustCompile(`(?i)health|probe|hc\b|balancer|^go-http-client/|^$`)
-)
-
-// probes reports whether a request is a health check. A redirect turns a delivery into a GET that may
-// have nothing else of it, and its sender would take status 200 to mean that it is stored.
+// probes reports whether a request is a health check. No other request without a body gets status 200: a redirect
+// turns a delivery into a GET, and its sender would take that status to mean that it is stored.
 func probes(r *http.Request) bool {
-	bare := r.URL.RawQuery == "" && r.Referer() == "" && r.Header.Get("Content-Type") == "" && healthAgent.MatchString(r.UserAgent())
-	return r.ContentLength == 0 && !delivers(r) &&
-		(r.Method == http.MethodHead || r.Method == http.MethodOptions || r.Method == http.MethodGet && (bare || healthPath.MatchString(r.URL.Path)))
+	reads := r.Method == http.MethodGet || r.Method == http.MethodHead
+	return reads && r.URL.Path == "/healthz" && r.ContentLength == 0 && !delivers(r)
 }
 
 // A verdict is the last answer to a health check. Anybody may ask, so JetStream is asked once in

@@ -19,6 +19,7 @@ import (
 	"github.com/askback/askback/connect/journal"
 	"github.com/askback/askback/faults"
 	"github.com/askback/askback/format"
+	"github.com/askback/askback/internal/local"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/stream"
 )
@@ -63,6 +64,11 @@ func hookTopology[T any](source stream.Source[T], to stream.Sink[string]) *strea
 }
 
 func startHook[T any](t *testing.T, source stream.Source[T], options ...askback.Option) *hook {
+	if c := local.Configured(options); c.Server != "" {
+		options = append(options, askback.WithKeep())
+	} else if c.Dir == "" {
+		options = append(options, askback.WithDir(t.TempDir()))
+	}
 	h := &hook{t: t, drain: make(chan struct{}), ended: make(chan struct{}), ids: map[msgid.ID]string{}}
 	ctx, cancel := context.WithCancel(context.Background())
 	h.cancel = cancel
@@ -148,9 +154,11 @@ func (h *hook) post(status int, text, body string, headers ...string) {
 	}
 }
 
-// finish drains the run, which must have emitted these values in any order.
+// finish drains the run, which must have emitted these values in any order. It waits for them, since a drain leaves
+// requests to the next run.
 func (h *hook) finish(want ...string) {
 	h.t.Helper()
+	h.until("the values have come", func() bool { return len(h.values) >= len(want) })
 	http.DefaultClient.CloseIdleConnections()
 	close(h.drain)
 	if <-h.ended; h.err != nil {
@@ -159,13 +167,6 @@ func (h *hook) finish(want ...string) {
 	if got := slices.Sorted(slices.Values(h.values)); !slices.Equal(got, slices.Sorted(slices.Values(want))) {
 		h.t.Errorf("%d values %.1000s, want %d: %.1000s", len(got), fmt.Sprintf("%q", got), len(want), fmt.Sprintf("%q", want))
 	}
-}
-
-// expect is finish for a journal that lasts: its drain leaves requests to the next run.
-func (h *hook) expect(want ...string) {
-	h.t.Helper()
-	h.until("the values have come", func() bool { return len(h.values) >= len(want) })
-	h.finish(want...)
 }
 
 func (h *hook) kill() {

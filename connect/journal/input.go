@@ -66,6 +66,7 @@ type input struct {
 	missing   time.Time // since when the server has said that a request is gone
 	missed    time.Time // when it has said so last
 	nextPurge time.Time // only Release uses it
+	marked    bool      // only Report uses it
 }
 
 // Capabilities implements source.Capable.
@@ -87,7 +88,7 @@ func (in *input) attach(ctx context.Context, at position) (*receiver, error) {
 		return in.receiver, nil
 	}
 	name := in.task.Alias.Operator
-	r := &receiver{webhook: in.set, opt: in.set.journal, run: localrun.Of(ctx), guest: guest.Of(ctx), name: name}
+	r := &receiver{webhook: in.set, opt: in.set.options(), run: localrun.Of(ctx), guest: guest.Of(ctx), name: name}
 	if r.run != nil {
 		r = r.run.Service("webhook "+name+" "+r.server.Addr, func() localrun.Service { return r }).(*receiver)
 	}
@@ -111,7 +112,6 @@ func (in *input) List(ctx context.Context, known connect.Known[position]) (l con
 	if err != nil {
 		return l, err
 	}
-	r.emitted.raise(uint64(known.Positions[partition].At()))
 	if err := r.listen(ctx); err != nil {
 		return l, err
 	}
@@ -125,7 +125,9 @@ func (in *input) List(ctx context.Context, known connect.Known[position]) (l con
 	start := position{Seq: max(info.State.FirstSeq, 1) - 1}
 	start.Removed = start.Seq
 	if _, begun := known.Positions[partition]; !begun {
-		r.warnOfEarlier()
+		if err := r.checkUnread(ctx, info); err != nil {
+			return l, err
+		}
 		start.Lost, err = r.lastLost(ctx)
 		if err != nil {
 			return l, in.judge(r, err)
@@ -173,8 +175,8 @@ func (in *input) judge(r *receiver, err error) error {
 		in.missed = time.Time{}
 	}
 	switch {
-	case err == nil:
-		return nil
+	case err == nil, bolt.IsPermanent(err):
+		return err
 	case errors.Is(err, errChanged), errors.Is(err, errLost), gone && time.Since(in.missing) >= doubtFor:
 		err = failure.InputGone.Errorf("journal %s: %w", r.opt.Stream, err)
 		return bolt.Permanent(failure.WithRemedy(err, "restore the stream, or "+reading.Restore))

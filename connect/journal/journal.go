@@ -36,7 +36,7 @@ type Options struct {
 	// MaxBytes bounds the stream; when it is full, writing fails with ErrFull until old messages have gone. Default 1
 	// GiB. Given, it also changes a stream that exists, unless that holds more.
 	MaxBytes int64
-	// MaxAge is how long a line is kept, read or not; default 7 days. Given, it also changes a stream that exists.
+	// MaxAge is how long a line is kept, read or not; default: for ever. Given, it also changes a stream that exists.
 	MaxAge time.Duration
 	// Window is how long an Idempotency-Key is remembered; default 10 minutes. Given, it also changes a stream that exists.
 	// The server holds the keys in memory.
@@ -131,13 +131,12 @@ type Stats struct {
 // Open opens a journal. It makes its stream if there is none, and otherwise checks that the stream would neither
 // lose nor refuse lines unnoticed.
 func Open(ctx context.Context, nc *nats.Conn, opt Options) (*Journal, error) {
-	return open(ctx, nc, opt, max(defaultMaxAge, opt.Window), 0, false)
+	return open(ctx, nc, opt, 0, false)
 }
 
-// open is Open. A stream that it makes without a MaxAge gets maxAge; 0 is for ever. MaxRecord is the
-// setting of a webhook's run; with 0 a request must fit into one message. A stream that is lent
-// has its limits already.
-func open(ctx context.Context, nc *nats.Conn, opt Options, maxAge time.Duration, maxRecord int, lent bool) (*Journal, error) {
+// open is Open. MaxRecord is the setting of a webhook's run; with 0 a request must fit into one message. A stream
+// that is lent has its limits already.
+func open(ctx context.Context, nc *nats.Conn, opt Options, maxRecord int, lent bool) (*Journal, error) {
 	given := opt
 	if maxRecord > 0 {
 		opt.MaxBody = 1 // see widen
@@ -154,7 +153,7 @@ func open(ctx context.Context, nc *nats.Conn, opt Options, maxAge time.Duration,
 		ctx, cancel = context.WithTimeout(ctx, opt.Timeout)
 		defer cancel()
 	}
-	stream, err := openStream(ctx, jsapi.Client(nc, opt.Domain), &opt, &given, maxAge, lent)
+	stream, err := openStream(ctx, jsapi.Client(nc, opt.Domain), &opt, &given, lent)
 	if err != nil {
 		return nil, err
 	}

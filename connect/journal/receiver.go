@@ -40,21 +40,18 @@ type receiver struct {
 	name  string            // of the source
 	base  string            // of the journal's subjects, with its dot
 
-	stored  gauge // the last request that is known to be in the journal
-	emitted gauge // the last one that the task has emitted
+	stored gauge                                        // the last request that is known to be in the journal, and on the disk
+	sync   func(ctx context.Context, upTo uint64) error // nil: the server syncs each message, or no sync is wanted
 
 	unlisted unlisted
 	tally    atomic.Pointer[refusals.Tally] // of the task
 	logged   sync.Map                       // when a refusal was logged last, by reason
-	toldKey  atomic.Bool                    // see putChecked
 
 	mu     sync.Mutex
 	opened *Journal // nil until it is open
 	stop   func()   // ends the server and waits for it; nil: there is none
 	failed chan error
 	ended  bool // it listens no more
-
-	toldEarlier bool // see warnOfEarlier
 }
 
 // connect finds the way to the journal of a job's source, unless it has one.
@@ -65,6 +62,8 @@ func (r *receiver) connect(ctx context.Context, job, source string) (err error) 
 	switch o := r.opt; {
 	case r.nc != nil:
 		return nil
+	case r.run != nil && r.run.Unkept:
+		return bolt.Permanent(fmt.Errorf("journal: webhook on %s: %w", r.server.Addr, errUnkept))
 	case r.conn != nil:
 		r.nc = r.conn
 	case r.run != nil && r.run.Journal != nil:
@@ -80,6 +79,9 @@ func (r *receiver) connect(ctx context.Context, job, source string) (err error) 
 	}
 	r.opt.Stream = cmp.Or(r.opt.Stream, streamName(prefix, job, source))
 	r.base = cmp.Or(r.base, "journal."+r.opt.Stream+".")
+	if r.conn == nil && r.run.Syncer != nil {
+		r.sync = r.run.Syncer(r.opt.Stream)
+	}
 	return nil
 }
 
@@ -99,9 +101,6 @@ func (r *receiver) listen(ctx context.Context) error {
 	if err := r.open(ctx); err != nil {
 		return err
 	}
-	if r.temporary() && r.run.Draining() {
-		return nil
-	}
 	s, err := newServer(r.opened, r.server, r.opened.guard(r.server.Token, http.HandlerFunc(r.post), r.refuse), r.knowsSenders(), r, r.unread)
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE): // as by a predecessor that has yet to end
@@ -112,9 +111,6 @@ func (r *receiver) listen(ctx context.Context) error {
 		return bolt.Permanent(fmt.Errorf("%w: choose an address and a port on which this host may listen", err))
 	}
 	r.notice(slog.LevelInfo, "the webhook listens on %s with the journal %s", s.Addr(), r.opt.Stream)
-	if r.temporary() {
-		r.notice(slog.LevelWarn, "the journal is temporary: without --dir (WithDir) a crash loses requests that were acknowledged")
-	}
 	failed := make(chan error, 1)
 	r.failed, r.stop = failed, routine.Start(context.Background(), func(serving context.Context) {
 		// A request that the shutdown cuts off was not acknowledged, which is no failure.
@@ -135,11 +131,11 @@ func (r *receiver) open(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	j, err := open(ctx, r.nc, r.opt, 0, sizes.Setting(ctx), r.lent != nil)
+	j, err := open(ctx, r.nc, r.opt, sizes.Setting(ctx), r.lent != nil)
 	var refusal *jetstream.APIError
 	switch {
 	case err == nil:
-		j.writer.onStore, r.opened = r.onStore, j
+		r.opened = j
 		return nil
 	case errors.Unwrap(err) == nil, errors.Is(err, stored.ErrNewer), errors.As(err, &refusal) && refusal.Code == http.StatusBadRequest:
 		return bolt.Permanent(err) // the settings are at fault, not the way to the server
@@ -149,12 +145,28 @@ func (r *receiver) open(ctx context.Context) error {
 	return r.away(err)
 }
 
-// onStore is called when the journal has a message, and before its sender is answered.
-func (r *receiver) onStore(seq uint64) {
-	if r.run != nil && r.run.Acknowledged != nil && r.conn == nil {
-		r.run.Acknowledged(r.opt.Stream, seq)
+// settle returns when the messages up to a sequence number are on the disk. Only then may a sender be answered, and
+// the task read them: else a power cut could keep the task's position, and take the request.
+func (r *receiver) settle(ctx context.Context, seq uint64) error {
+	if r.sync != nil {
+		if err := r.sync(ctx, seq); err != nil {
+			return err
+		}
 	}
 	r.stored.raise(seq)
+	return nil
+}
+
+// putDurably is put, and waits for the disk. It does so for a duplicate too, since the first copy may still wait.
+func (r *receiver) putDurably(m *nats.Msg) (ack, error) {
+	got, err := r.put(m)
+	if err != nil {
+		return got, err
+	}
+	if r.settle(context.Background(), got.Sequence) != nil { // the task reports the reason, which names a path
+		return got, fmt.Errorf("%w: the disk has not stored the request", ErrUnknown)
+	}
+	return got, nil
 }
 
 // away returns an error of the way to the server as an outage.
@@ -163,7 +175,7 @@ func (r *receiver) away(err error) error {
 	case r.nc.IsClosed():
 		return bolt.Permanent(fmt.Errorf("journal %s: the connection is closed: it must outlive the topology, and reconnect (nats.MaxReconnects(-1))", r.opt.Stream))
 	case errors.Is(err, context.DeadlineExceeded):
-		err = fmt.Errorf("%w: the server is slow or away, or the user lacks a permission (docs/connect/webhook.md)", err)
+		err = fmt.Errorf("%w: the server is slow or away, or the user lacks a permission (docs/connect/http.md)", err)
 	}
 	return bolt.Outage(fmt.Errorf("journal %s: %w", r.opt.Stream, err))
 }
@@ -176,9 +188,6 @@ func (r *receiver) notice(level slog.Level, format string, args ...any) {
 		r.guest.Log(level, terminal.Line(text), "source", r.name)
 	}
 }
-
-// temporary reports whether the journal ends with the run.
-func (r *receiver) temporary() bool { return r.run != nil && r.run.Temporary && r.conn == nil }
 
 // purged notes that the journal has more room.
 func (r *receiver) purged() {
@@ -195,22 +204,6 @@ func (r *receiver) hangUp() {
 		r.stop()
 	}
 	r.stop, r.failed = nil, nil
-}
-
-// Drain implements localrun.Service. A journal that lasts takes requests until the run ends, for
-// the next one. What a temporary one has acknowledged must be emitted now.
-func (r *receiver) Drain(ctx context.Context) error {
-	if !r.temporary() {
-		return nil
-	}
-	r.mu.Lock()
-	r.ended = true
-	r.hangUp()
-	r.mu.Unlock()
-	if err := r.emitted.reach(ctx, r.stored.get()); err != nil {
-		return fmt.Errorf("%w, with requests in the temporary journal %s that are lost now", err, r.opt.Stream)
-	}
-	return nil
 }
 
 // Close implements localrun.Service.
@@ -237,7 +230,7 @@ func (r *receiver) post(w http.ResponseWriter, req *http.Request) {
 	j := r.opened
 	err := checkForm(w, req)
 	if err == nil {
-		err = j.store(w, req, r.putChecked, func(body []byte, room *claim) (*nats.Msg, int, error) {
+		err = j.store(w, req, r.putDurably, func(body []byte, room *claim) (*nats.Msg, int, error) {
 			return r.compose(req, body, room)
 		})
 	}

@@ -68,5 +68,5 @@ func TestDeliveryOutlastsABrokenConnection(t *testing.T) {
 	}
 	must.Do(t, nc.ForceReconnect())
 	h.post(200, "", `{"N":4}`) // it has no key, and waits for the connection
-	h.expect("{1 }", "{2 }", "{3 }", "{4 }")
+	h.finish("{1 }", "{2 }", "{3 }", "{4 }")
 }

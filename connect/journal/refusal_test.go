@@ -136,28 +136,24 @@ func TestHealthChecks(t *testing.T) {
 	h := watch(t, events().Token(token).Journal(journal.Options{MaxBytes: 4000, Window: time.Second}),
 		askback.WithServer(server.URL()), askback.WithDurability(askback.Power))
 	url := h.url()
-	for _, request := range []string{"GET /", "HEAD /healthz", "GET /readyz", "OPTIONS /", "HEAD /hook?key=1", "GET /hooks/healthz?from=monitor"} {
-		if method, path, _ := strings.Cut(request, " "); ask(t, method, url+path) != 200 {
+	for _, request := range []string{"GET /healthz", "HEAD /healthz", "GET /healthz?from=monitor"} {
+		if method, path, _ := strings.Cut(request, " "); ask(t, method, url+path, "Referer: http://monitor") != 200 {
 			t.Errorf("%s fails", request)
 		}
 	}
-	for _, agent := range []string{"kube-probe/1.31", "ELB-HealthChecker/2.0", "GoogleHC/1.0", "Envoy/HC", "Consul Health Check", "Load Balancer Agent", ""} {
-		if got := ask(t, "GET", url, "User-Agent: "+agent); got != 200 {
-			t.Errorf("GET by %q: %d", agent, got)
-		}
-	}
-	if got := ask(t, "GET", url+"/healthz", "User-Agent: curl/8.5.0", "Referer: http://monitor"); got != 200 {
-		t.Errorf("GET /healthz: %d", got)
-	}
 	h.counts("anonymous", 0)
 	// These may be deliveries, so their senders must not be told that all is well.
-	for _, header := range []string{"Referer: http://old", "X-GitHub-Delivery: 1", "Content-Type: application/json",
-		"User-Agent: python-requests/2.32.3", "User-Agent: Python-urllib/3.12", "User-Agent: curl/8.5.0", "User-Agent: node"} {
-		if got := ask(t, "GET", url, header, "Authorization: Bearer "+token); got != 405 {
-			t.Errorf("GET with %s: %d", header, got)
+	others := []string{"GET /", "GET /readyz", "GET /hooks/healthz", "HEAD /hook", "OPTIONS /", "OPTIONS /healthz"}
+	for _, request := range others {
+		method, path, _ := strings.Cut(request, " ")
+		if got := ask(t, method, url+path, "User-Agent: kube-probe/1.31", "Authorization: Bearer "+token); got != 405 {
+			t.Errorf("%s: %d", request, got)
 		}
 	}
-	h.counts("stray", 7)
+	if got := ask(t, "GET", url+"/healthz", "X-GitHub-Delivery: 1", "Authorization: Bearer "+token); got != 405 {
+		t.Errorf("a redirected delivery: %d", got)
+	}
+	h.counts("stray", len(others)+1)
 	for status := 200; status == 200; {
 		answer, _ := post(t, url, `{"Kind":"`+strings.Repeat("x", 900)+`"}`, "Authorization: Bearer "+token)
 		status = answer.StatusCode
@@ -165,7 +161,7 @@ func TestHealthChecks(t *testing.T) {
 	h.counts("unavailable", 1)
 	becomes := func(status int) {
 		t.Helper()
-		for end := time.Now().Add(time.Minute); ask(t, "GET", url) != status; time.Sleep(5 * time.Millisecond) {
+		for end := time.Now().Add(time.Minute); ask(t, "GET", url+"/healthz") != status; time.Sleep(5 * time.Millisecond) {
 			if time.Now().After(end) {
 				t.Fatalf("the check never gets %d", status)
 			}
@@ -178,7 +174,7 @@ func TestHealthChecks(t *testing.T) {
 	all := must.Get(http.NewRequest("OPTIONS", url, nil)) // as HAProxy may ask
 	all.URL.Opaque = "*"
 	answer := must.Get(http.DefaultClient.Do(all))
-	if must.Do(t, answer.Body.Close()); answer.StatusCode != 503 {
+	if must.Do(t, answer.Body.Close()); answer.StatusCode != 401 {
 		t.Errorf("OPTIONS *: %s", answer.Status)
 	}
 }

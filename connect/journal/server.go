@@ -82,7 +82,7 @@ func newServer(j *Journal, opt ServerOptions, handler http.Handler, known bool, 
 			// A sender that dawdles holds room that others need.
 			ReadHeaderTimeout: 10 * time.Second, ReadTimeout: 30 * time.Second, WriteTimeout: 30*time.Second + 2*j.opt.Timeout,
 			IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 128 << 10,
-			ErrorLog: log.New(lines, "", 0), DisableGeneralOptionsHandler: true, // "OPTIONS *" is a health check too
+			ErrorLog: log.New(lines, "", 0), DisableGeneralOptionsHandler: true, // it would answer "OPTIONS *" with 200
 		},
 	}, nil
 }

@@ -15,7 +15,7 @@ import (
 )
 
 // GitHub admits only requests that GitHub has signed with a webhook's secret: the header
-// X-Hub-Signature-256 is the HMAC of the body.
+// X-Hub-Signature-256 is the HMAC of the body. Keys are kept for three days, unless Options.Window is set.
 func (s *WebhookSource[T]) GitHub(secret []byte) *WebhookSource[T] {
 	secret = s.set.secret("GitHub", secret)
 	return s.Authenticate(func(r *http.Request, body []byte) error {
@@ -31,7 +31,8 @@ func (s *WebhookSource[T]) GitHub(secret []byte) *WebhookSource[T] {
 const stripeTolerance = 5 * time.Minute
 
 // Stripe admits only requests that Stripe has signed with an endpoint's secret ("whsec_…") within
-// five minutes of now. Unless Key is given, the id of an event is its key.
+// five minutes of now. Unless Key is given, the id of an event is its key. Keys are kept for three
+// days, unless Options.Window is set.
 func (s *WebhookSource[T]) Stripe(secret []byte) *WebhookSource[T] {
 	secret = s.set.secret("Stripe", secret)
 	if s.set.key == nil {

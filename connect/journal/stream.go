@@ -11,13 +11,13 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/transport/natscheck"
 )
 
 // Limits of a stream that Options do not give.
 const (
 	defaultMaxBytes = 1 << 30
-	defaultMaxAge   = 7 * 24 * time.Hour
 	defaultWindow   = 10 * time.Minute
 )
 
@@ -25,13 +25,11 @@ const (
 func subjects(stream string) string { return "journal." + stream + ".>" }
 
 // openStream makes the stream, or checks it and sets the limits that are given. Opt has the defaults too.
-func openStream(ctx context.Context, js jetstream.JetStream, opt, given *Options, maxAge time.Duration, lent bool) (*jetstream.StreamInfo, error) {
+func openStream(ctx context.Context, js jetstream.JetStream, opt, given *Options, lent bool) (*jetstream.StreamInfo, error) {
 	s, err := js.Stream(ctx, opt.Stream)
 	if errors.Is(err, jetstream.ErrStreamNotFound) && !lent {
 		err = natscheck.Create(ctx, func() (err error) {
-			c := config(opt)
-			c.MaxAge = cmp.Or(opt.MaxAge, maxAge)
-			s, err = js.CreateStream(ctx, c)
+			s, err = js.CreateStream(ctx, config(opt))
 			return err
 		})
 		if errors.Is(err, jetstream.ErrStreamNameAlreadyInUse) { // made by another process, otherwise
@@ -60,6 +58,9 @@ func openStream(ctx context.Context, js jetstream.JetStream, opt, given *Options
 		return nil, err
 	}
 	was := c
+	if expiresByDefault(c) {
+		c.MaxAge = 0
+	}
 	c.Duplicates = cmp.Or(max(given.Window, 0), c.Duplicates)
 	c.MaxBytes, c.MaxAge = cmp.Or(opt.MaxBytes, c.MaxBytes), cmp.Or(opt.MaxAge, c.MaxAge)
 	if c.Duplicates != was.Duplicates || c.MaxBytes != was.MaxBytes || c.MaxAge != was.MaxAge {
@@ -68,6 +69,12 @@ func openStream(ctx context.Context, js jetstream.JetStream, opt, given *Options
 		}
 	}
 	return &jetstream.StreamInfo{Config: c, State: s.CachedInfo().State}, nil
+}
+
+// expiresByDefault reports whether a stream has the MaxAge that releases up to 0.4 gave to a journal without one.
+func expiresByDefault(c jetstream.StreamConfig) bool {
+	const week = 7 * 24 * time.Hour
+	return stored.FormatOf(c.Metadata[stored.Key]) <= rules.Eighth.Format() && c.MaxAge == max(week, c.Duplicates)
 }
 
 // config is the stream as Open makes it.
@@ -82,6 +89,7 @@ func config(opt *Options) jetstream.StreamConfig {
 		// A full journal must refuse. The default would drop its oldest lines, read or not.
 		Discard:     jetstream.DiscardNew,
 		MaxBytes:    cmp.Or(opt.MaxBytes, defaultMaxBytes),
+		MaxAge:      opt.MaxAge,
 		MaxMsgs:     -1,
 		Replicas:    opt.Replicas,
 		Duplicates:  opt.Window,

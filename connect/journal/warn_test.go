@@ -22,45 +22,36 @@ func (h *hook) logged(text string, want int) {
 	}
 }
 
-func TestKeyOfTwoRequestsWarns(t *testing.T) {
+func TestKeyAloneNamesADelivery(t *testing.T) {
 	t.Parallel()
-	const warning = "although it differs"
-	for name, padding := range map[string]int{"small": 0, "in parts": 2 << 20} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			body := func(n int) string { return fmt.Sprintf(`{"pad":%q,"N":%d}`, strings.Repeat("x", padding), n) }
-			nc, _ := fixture(t)
-			h := startHook(t, events().Conn(nc).Key(func(http.Header, []byte) string { return "same" }))
-			h.post(200, "seq", body(1))
-			h.post(200, "duplicate", body(1))
-			h.logged(warning, 0)
-			h.post(200, "duplicate", body(2))
-			h.post(200, "duplicate", body(3))
-			h.logged(warning, 1)
-			h.expect("{1 }")
-		})
-	}
+	h := startHook(t, events().Key(func(http.Header, []byte) string { return "same" }))
+	h.post(200, "seq", `{"N":1}`)
+	h.post(200, "duplicate", `{"N":1,"attempt":2}`)
+	h.finish("{1 }")
+	h.logged("WARN", 0)
 }
 
-func TestJournalWithoutItsLogWarns(t *testing.T) {
+func TestJournalWithoutItsLogIsRefused(t *testing.T) {
 	t.Parallel()
-	const warning = "already had"
 	nc, _ := fixture(t)
 	dir := t.TempDir()
 	h := startHook(t, events().Conn(nc), askback.WithDir(dir))
 	h.post(200, "seq", `{"N":1}`)
 	h.kill()
-	h.expect("{1 }")
-	h.logged(warning, 0)
+	h.finish("{1 }")
 
 	h = startHook(t, events().Conn(nc), askback.WithDir(dir))
 	h.post(200, "seq", `{"N":2}`)
-	h.expect("{2 }")
-	h.logged(warning, 0)
+	h.finish("{2 }")
 
-	h = startHook(t, events().Conn(nc))
-	h.expect("{1 }", "{2 }")
-	h.logged(warning, 1)
+	other := askback.WithDir(t.TempDir())
+	for range 2 {
+		h = startHook(t, events().Conn(nc), other)
+		if <-h.ended; !strings.Contains(fmt.Sprint(h.err), "RiskDuplicates") || len(h.values) > 0 {
+			t.Fatalf("it has emitted %q: %v", h.values, h.err)
+		}
+	}
+	startHook(t, events().Conn(nc).RiskDuplicates(), other).finish("{1 }", "{2 }")
 }
 
 func TestLostMessagesWarn(t *testing.T) {

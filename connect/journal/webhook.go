@@ -41,10 +41,11 @@ type webhook struct {
 	conn    *nats.Conn // nil: the run's
 	split   bool       // an array is its elements
 
+	riskDuplicates bool
+
 	authenticate func(*http.Request, []byte) error
 	key          func(http.Header, []byte) string
-	usersKey     bool     // key is that of Key
-	signs        bool     // authenticate is ours, so its errors hold no secret
+	signs        bool     // authenticate is that of GitHub or Stripe, so its errors hold no secret
 	describes    bool     // the path and the headers are stored
 	headers      []string // canonical
 	err          error    // of a chained method
@@ -61,12 +62,12 @@ type Delivery struct {
 //
 //	hooks := stream.From(t, "hooks", journal.Webhook("127.0.0.1:8080", format.JSON[Event]()))
 //
-// It stores each request in a journal before it answers 200. A local run keeps that journal on its
-// own NATS server, and a cluster on its servers. A body is one value, JSON lines or an array, and may be
+// It stores each request in a journal, on the disk, before it answers 200. A local run keeps that journal
+// in its directory, and is refused without one. A cluster keeps it on its servers. A body is one value, JSON lines or an array, and may be
 // compressed with gzip. Each element of an array is a value, unless T is a slice or an array.
 //
 // A value that f cannot decode fails the topology, unless the source declares Drop or
-// DeadLetters[[]byte]. The source has one task. The manual is docs/connect/webhook.md.
+// DeadLetters[[]byte]. The source has one task. The manual is docs/connect/http.md.
 func Webhook[T any](addr string, f format.Format[T]) *WebhookSource[T] {
 	set, untyped := newWebhook(addr, source.FormatOf(f), reflect.TypeFor[T]())
 	return &WebhookSource[T]{(*connect.Source[T])(unsafe.Pointer(untyped)), set}
@@ -116,12 +117,12 @@ func (s *WebhookSource[T]) Authenticate(check func(r *http.Request, body []byte)
 
 // Key names a delivery by its headers and its decompressed body. Requests with the same key are
 // stored once within Options.Window, whatever else they hold; "" is no key. The function is called
-// from many goroutines at once. The source warns once if a request that it drops has other values.
+// from many goroutines at once. A key must therefore be unique to its delivery.
 //
 // The default is the first of the headers Idempotency-Key, Webhook-Id, Svix-Id, X-GitHub-Delivery
 // and X-Shopify-Webhook-Id, together with the path and the values.
 func (s *WebhookSource[T]) Key(key func(h http.Header, body []byte) string) *WebhookSource[T] {
-	s.set.key, s.set.usersKey = key, key != nil
+	s.set.key = key
 	return s
 }
 
@@ -138,12 +139,31 @@ func (s *WebhookSource[T]) Enrich(f func(v *T, d Delivery), headers ...string) *
 }
 
 // Journal sets the options of the journal. Two defaults differ from those of Open: Stream is made
-// of the names of the topology and the source, and there is no MaxAge.
+// of the names of the topology and the source, and with GitHub or Stripe the Window is three days.
+//
+// A request is deleted when no restore needs it and Window has passed. MaxBytes must therefore hold one Window of
+// traffic, and two of the largest requests, since the last one that was read is always kept.
 func (s *WebhookSource[T]) Journal(o Options) *WebhookSource[T] { s.set.journal = o; return s }
 
 // Conn keeps the journal on the server of a connection, which outlives the topology and reconnects
 // (nats.MaxReconnects(-1)). The default, and that of nil, is the server of the run or cluster.
 func (s *WebhookSource[T]) Conn(nc *nats.Conn) *WebhookSource[T] { s.set.conn = nc; return s }
+
+// RiskDuplicates lets a source without a position begin at the oldest request of a journal that an earlier job has
+// read. The requests that this job has processed, and not yet deleted, are emitted again.
+func (s *WebhookSource[T]) RiskDuplicates() *WebhookSource[T] { s.set.riskDuplicates = true; return s }
+
+// redeliveredFor is how long Stripe retries a delivery, and GitHub offers to send it again.
+const redeliveredFor = 3 * 24 * time.Hour
+
+// options returns those of the journal.
+func (w *webhook) options() Options {
+	o := w.journal
+	if w.signs && o.Window <= 0 {
+		o.Window = min(redeliveredFor, cmp.Or(o.MaxAge, redeliveredFor))
+	}
+	return o
+}
 
 func (w *webhook) open(task bolt.Task) (connect.Input[source.InPlace, position], error) {
 	if err := cmp.Or(w.check(task), checkFormat(w.format)); err != nil {
@@ -162,6 +182,9 @@ func checkFormat(f source.Format) error {
 	}
 	return err
 }
+
+var errUnkept = errors.New("it would answer 200 for requests that end with this run: " +
+	"give --dir (askback.WithDir), or --keep (askback.WithKeep) with --server")
 
 var errNoServer = errors.New("its journal needs a NATS server with JetStream, and this run has none: connect to one with nats.Connect, and give that to Conn")
 
@@ -185,7 +208,7 @@ func (w *webhook) check(task bolt.Task) error {
 	case task.Strategy.InCluster && w.conn == nil && w.journal.Domain != "":
 		return errors.New("a cluster keeps journals in its own domain: leave out Domain, or give a Conn")
 	}
-	o := w.journal
+	o := w.options()
 	o.Stream = cmp.Or(o.Stream, "webhook")
 	return o.check(math.MaxInt32)
 }

@@ -30,6 +30,7 @@ import (
 	"github.com/askback/askback/connect/files"
 	"github.com/askback/askback/connect/journal"
 	"github.com/askback/askback/format"
+	storage "github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/nightly"
 	"github.com/askback/askback/internal/testkit/suite"
@@ -40,7 +41,6 @@ import (
 
 const gz = "Content-Encoding: gzip"
 
-// The journal is temporary, so the drain must bring out all that was acknowledged.
 func TestWebhookBodies(t *testing.T) {
 	t.Parallel()
 	h := startHook(t, events().Journal(journal.Options{MaxBody: 1000}))
@@ -61,8 +61,71 @@ func TestWebhookBodies(t *testing.T) {
 	h.post(413, "decompressed", gzipped("{}"+strings.Repeat(" ", 999)), gz)
 	h.post(415, "gzip", "{}", "Content-Encoding: br")
 	h.finish("{1 }", "{2 }", `dead request 2, value 2: {"N":"two"}`, "{3 }", "{4 }", "{5 }", "{6 }", "{7 }", "{7 }")
-	if !strings.Contains(h.log, "is temporary") {
-		t.Errorf("no warning in the log:\n%s", h.log)
+}
+
+func TestWebhookNeedsAKeptStore(t *testing.T) {
+	t.Parallel()
+	nc, _ := fixture(t)
+	server := must.Get(embed.Start(embed.Options{Listen: "127.0.0.1:0"}))
+	t.Cleanup(func() { _ = server.Stop() })
+	for name, c := range map[string]struct {
+		source *journal.WebhookSource[event]
+		option askback.Option
+	}{
+		"no directory":          {events(), nil},
+		"a journal, and no log": {events().Conn(nc), nil},
+		"a server that forgets": {events(), askback.WithServer(server.URL())},
+	} {
+		_, err := askback.Run(t.Context(), hookTopology(c.source, new(hook)), c.option)
+		if !strings.Contains(fmt.Sprint(err), "give --dir") {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestPresetsKeepKeysForThreeDays(t *testing.T) {
+	t.Parallel()
+	nc, js := fixture(t)
+	for name, c := range map[string]struct {
+		source *journal.WebhookSource[event]
+		given  journal.Options
+		want   time.Duration
+	}{
+		"plain":  {events(), journal.Options{}, 10 * time.Minute},
+		"github": {events().GitHub([]byte("s")), journal.Options{}, 72 * time.Hour},
+		"stripe": {events().Stripe([]byte("s")), journal.Options{}, 72 * time.Hour},
+		"given":  {events().Stripe([]byte("s")), journal.Options{Window: time.Hour}, time.Hour},
+		"aging":  {events().Stripe([]byte("s")), journal.Options{MaxAge: 2 * time.Hour}, 2 * time.Hour},
+	} {
+		c.given.Stream, c.given.MaxBytes = name, 1<<20
+		h := startHook(t, c.source.Conn(nc).Journal(c.given))
+		h.url()
+		if got := must.Get(js.Stream(t.Context(), name)).CachedInfo().Config.Duplicates; got != c.want {
+			t.Errorf("%s keeps keys for %v, want %v", name, got, c.want)
+		}
+		h.stop()
+	}
+}
+
+func TestJournalKeepsUnreadRequests(t *testing.T) {
+	nc, js := fixture(t)
+	const week = 7 * 24 * time.Hour
+	config := func() natsjs.StreamConfig { return must.Get(js.Stream(t.Context(), "lines")).CachedInfo().Config }
+	open(t, nc, journal.Options{})
+	if age := config().MaxAge; age != 0 {
+		t.Errorf("requests expire after %v", age)
+	}
+	for _, c := range []struct {
+		stamp            string
+		had, given, want time.Duration
+	}{{"8", week, 0, 0}, {"8", week, week, week}, {"8", time.Hour, 0, time.Hour}, {"9", week, 0, week}} {
+		old := config()
+		old.MaxAge, old.Metadata[storage.Key] = c.had, c.stamp
+		must.Get(js.UpdateStream(t.Context(), old))
+		open(t, nc, journal.Options{MaxAge: c.given})
+		if got := config().MaxAge; got != c.want {
+			t.Errorf("%+v: requests expire after %v", c, got)
+		}
 	}
 }
 
@@ -193,7 +256,7 @@ func TestWebhookUnderKills(t *testing.T) {
 			h.kill()
 		}
 	}
-	h.expect(want...)
+	h.finish(want...)
 
 	// A replay reads the journal, and leaves the port alone.
 	replay := &hook{}
@@ -237,7 +300,7 @@ func TestWebhookFull(t *testing.T) {
 		t.Error("requests were removed within the window")
 	}
 	h.kill()
-	h.expect(want...)
+	h.finish(want...)
 }
 
 // A journal that loses what was read fails the run, also if no request follows.

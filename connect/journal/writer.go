@@ -19,7 +19,7 @@ import (
 	"github.com/askback/askback/internal/transport/jsapi"
 )
 
-// An ack is JetStream's answer to a message that is durable.
+// An ack is JetStream's answer to a message that it has stored.
 type ack = jetstream.PubAck
 
 // A writer publishes messages, many at a time and each in the order of its sender, and learns the outcome of each by
@@ -31,7 +31,6 @@ type writer struct {
 	limit   int64
 	timeout time.Duration
 	stats   *stats
-	onStore func(seq uint64) // called before a sender learns of it; set before the first write
 	answers *nats.Subscription
 	inbox   string       // a message's replies go to inbox.NUMBER
 	fullAt  atomic.Int64 // when a write found no room, in ns; 0 if room has been found or made since
@@ -171,9 +170,6 @@ func (w *writer) finish(wrote write, a ack, err error) {
 		}
 	default:
 		w.fullAt.Store(0)
-		if w.onStore != nil {
-			w.onStore(a.Sequence)
-		}
 		w.stats.written.Add(1)
 		w.stats.bytes.Add(uint64(wrote.bytes))
 		if a.Duplicate {

@@ -42,7 +42,7 @@ func devLayout(slots int) layout {
 // twoHosts has a host for standbys, and no limit on the memory of a worker.
 var twoHosts = layout{hosts: 2, roles: []role{
 	{"nats", "server --listen 127.0.0.1:0 --dir $"},
-	{"bench", "nimbus --name $ --sync-interval 10s" + lenient},
+	{"bench", "nimbus --name $ --durability power" + lenient},
 	{"a b", "supervisor --name $ --dir host-$ --slots 2 --worker-memory 0 --stop-workers --stop-wait 1s --cgroup none --log-level warn"},
 }}
 

@@ -64,7 +64,10 @@ type Log interface {
 
 // A Rechecker is a Log with copies, of which some may be silent while a task is restored.
 type Rechecker interface {
-	// Recheck is told the position of each begin record of Open. Some time later the log warns if a copy has an entry
-	// of alias that this record has passed over. It does not block.
+	// Doubts reports whether a copy is known to have lost an entry behind the last one that a reading has found. It has
+	// then waited until the other copies answer, and the caller reads again. It fails as Read does.
+	Doubts(ctx context.Context, last Pos) (bool, error)
+	// Recheck is told the position of each begin record of Open. If a copy turns out to have an entry of alias that
+	// this record has passed over, later appends of alias fail with ErrDamaged. It does not block.
 	Recheck(ctx context.Context, alias msgid.Alias, begin Pos)
 }

@@ -66,6 +66,9 @@ func (w *Writer) open(ctx context.Context, tries int, load func(context.Context)
 				s, err = load(ctx)
 			}
 		}
+		if err == nil && try == 1 {
+			s, err = w.confirm(ctx, s, load)
+		}
 		if err != nil {
 			return nil, nil, fmt.Errorf("open task log of %s: %w", alias, err)
 		}
@@ -95,6 +98,23 @@ func (w *Writer) open(ctx context.Context, tries int, load func(context.Context)
 			w.fence(ctx, s.line)
 		}
 	}
+}
+
+// confirm returns a reading, or a later one if the log doubts it.
+func (w *Writer) confirm(ctx context.Context, s *scan, load func(context.Context) (*scan, error)) (*scan, error) {
+	log, replicated := w.log.(Rechecker)
+	if !replicated {
+		return s, nil
+	}
+	doubts := false
+	err := w.patiently(ctx, func() (err error) {
+		doubts, err = log.Doubts(ctx, s.last.pos)
+		return err
+	})
+	if err != nil || !doubts {
+		return s, err
+	}
+	return load(ctx)
 }
 
 // Peek reads alias's history without beginning an incarnation. Its result may be out of date.

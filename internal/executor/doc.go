@@ -59,6 +59,7 @@
 //   - Each incarnation starts and awaits its logger, which writes one record of determinants or
 //     one chunk of a snapshot at a time. Determinants go between chunks, so no frame waits for a
 //     snapshot. The task waits for the logger only after a loss of the log.
+//   - With Options.Sync it starts and awaits another goroutine, which waits for the disk in the task's place.
 //   - A Standby's goroutine is awaited by Close, or by the incarnation that takes it.
 //   - The inbox holds 262,144 messages or 128 MiB. It drops and counts further ones
 //     (Info.Overflowed), but never an answer of the log.

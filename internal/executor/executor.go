@@ -16,6 +16,7 @@ import (
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/base/profile"
 	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/internal/recovery"
@@ -43,6 +44,10 @@ type Options struct {
 	Base      *recovery.Base     // chooses the snapshot to restore; nil: the newest
 	From      *migrate.Origin    // the log of another plan that the task continues from; nil: none
 	Linger    *linger.Linger     // of all tasks of the process; nil: open frames do not wait
+
+	// Sync returns when the entries of Log up to a position are on the disk. Nil: Log syncs each entry before it
+	// answers, or no sync is wanted.
+	Sync func(ctx context.Context, upTo checkpoint.Pos) error
 
 	// Incarnations takes the begin records of a task without a Log, and so numbers its incarnations across processes. Its neighbours
 	// know by that number that its sequence numbers begin anew. Nil: the task never runs in another process.
@@ -279,6 +284,10 @@ func (e *Executor) incarnate(ctx context.Context) (caughtUp bool, err error) {
 	}
 	cfg.Wait = func() error { return in.wait(calls) }
 	cfg.Publish = func() { e.publish(in) }
+	if e.opt.Sync != nil {
+		in.sync, in.syncs = e.opt.Sync, make(chan struct{}, 1)
+		cfg.Sync = func() { routine.Wake(in.syncs) }
+	}
 	cfg.Stopwatch = func() time.Duration { return time.Since(in.began) }
 	err = guard.Call(cfg.Task.Alias, func() (err error) {
 		in.core, err = task.NewCore(calls, cfg, history, in)
@@ -349,6 +358,9 @@ func (e *Executor) open(ctx context.Context, standby *task.Standby) (cfg task.Co
 		}
 	default:
 		cfg.Lost, h = task.Lost(info.Lost), &checkpoint.History{Incarnation: msgid.Incarnation(info.Restarts + 1)}
+	}
+	if err == nil { // sinks claim their output under the number of the incarnation
+		err = e.syncLog(ctx, checkpoint.End)
 	}
 	if err == nil {
 		e.refusal.clear()

@@ -50,6 +50,9 @@ type incarnation struct {
 	restoring bool                // likewise
 	restored  []recovery.Position // its positions at the beginning
 
+	sync  func(context.Context, checkpoint.Pos) error // see Options.Sync
+	syncs chan struct{}                               // has a signal when the core wants one
+
 	// end ends the context of the operator's calls, with the reason: the incarnation was killed, or superseded.
 	end     context.CancelCauseFunc
 	over    <-chan struct{} // is closed then
@@ -71,6 +74,9 @@ func (in *incarnation) start(ctx context.Context, t channel.Transport, w *checkp
 			in.appended(took)
 		})
 		in.loggers.Go(func() { in.log.run(ctx) })
+	}
+	if in.sync != nil {
+		in.loggers.Go(func() { in.serveSyncs(ctx) })
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package executor
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"github.com/askback/askback/internal/base/retry"
@@ -19,6 +20,7 @@ type logger struct {
 	refusal  *refusal                   // why the log takes nothing
 	end      func(error)                // ends the incarnation's calls when the log has failed for good
 	appended func(took time.Duration)   // is called for each record of determinants that is durable
+	stored   atomic.Uint64              // the position of its last snapshot
 }
 
 // There is room for one write of each kind: a core gives no more before it has an answer. After a
@@ -62,6 +64,9 @@ func (l *logger) run(ctx context.Context) {
 		a, err := l.retry(ctx)
 		if a.Kind == task.RecordAppended {
 			l.appended(time.Since(began))
+		}
+		if a.Kind == task.SnapshotStored {
+			l.stored.Store(uint64(l.log.Last()))
 		}
 		if a.Kind == task.SnapshotStored && l.log.HasFiles() {
 			tidied = 0

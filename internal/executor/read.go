@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/task"
 )
 
@@ -24,9 +25,20 @@ func (e *Executor) Read(ctx context.Context, f func(*task.Core) (shows bool, err
 	if Passes(err) {
 		err = r.tryAgain(ctx, e, err)
 	}
-	if err != nil || r.safe == nil {
+	if err == nil && r.safe != nil {
+		err = r.await(ctx)
+	}
+	if err != nil {
 		return err
 	}
+	if err := e.syncLog(ctx, r.needs); err != nil {
+		return fmt.Errorf("the state of task %v %w: %w", r.in.task.Alias, task.ErrUnreadable, err)
+	}
+	return nil
+}
+
+// await returns when the log has what the read has seen.
+func (r *read) await(ctx context.Context) error {
 	alias := r.in.task.Alias
 	select {
 	case <-r.safe:
@@ -45,9 +57,10 @@ func Passes(err error) bool {
 
 // A read is one call of Executor.Read.
 type read struct {
-	f    func(*task.Core) (bool, error)
-	in   *incarnation  // that has answered
-	safe chan struct{} // is closed when the answer may go; nil: it may
+	f     func(*task.Core) (bool, error)
+	in    *incarnation   // that has answered
+	safe  chan struct{}  // is closed when the answer may go; nil: it may
+	needs checkpoint.Pos // the log must be on the disk up to here
 }
 
 func (r *read) try(ctx context.Context, e *Executor) (err error) {
@@ -64,9 +77,13 @@ func (r *read) copy(c *task.Core) error {
 		return err
 	}
 	shows, err := r.f(c)
+	if r.in.log != nil { // f may have seen what the last snapshot has
+		r.needs = checkpoint.Pos(r.in.log.stored.Load())
+	}
 	if err != nil || !shows {
 		return err
 	}
+	r.needs = checkpoint.End
 	safe := make(chan struct{})
 	if !c.Show(func() { close(safe) }) {
 		r.safe = safe

@@ -25,6 +25,11 @@ func (r *run) auditAtStart(ctx context.Context) error {
 	if shortened {
 		r.onNotice(slog.LevelWarn, "log", natslog.Shortened)
 	}
+	if errors.Is(err, natslog.ErrShortened) {
+		r.audited = err.Error() + " (give it \"sync_interval: always\"; --durability process goes on from what is left, " +
+			"and may repeat output)"
+		return nil
+	}
 	damage, found := errors.AsType[*checkpoint.DamagedError](err)
 	if found {
 		r.audited = fmt.Sprintf("the task log of %s: %s", damage.Alias, damage.What)

@@ -33,7 +33,7 @@ type Config struct {
 	Prefix     string
 	Version    string
 	Strategy   strategy.Strategy
-	Durability string
+	Durability string // "": the default; see durability.go
 	Transport  string
 	Log        *slog.Logger // of the runtime; never nil
 	GivenLog   *slog.Logger // by the program; nil: connectors warn through the default logger
@@ -89,7 +89,7 @@ func Configured[O ~func(P), C any, P interface {
 }](options []O) *Config {
 	p := P(new(C))
 	c := p.Local().(*Config)
-	*c = Config{Prefix: "askback", Durability: process, Transport: inMemory, StopTimeout: 10 * time.Second, Log: slog.New(slog.DiscardHandler)}
+	*c = Config{Prefix: "askback", Transport: inMemory, StopTimeout: 10 * time.Second, Log: slog.New(slog.DiscardHandler)}
 	for _, o := range options {
 		if o != nil {
 			o(p)
@@ -113,7 +113,7 @@ func (c *Config) Check() error {
 	if !c.Strategy.Valid() {
 		wrong("WithStrategy(%v): unknown strategy; take one of package strategy", c.Strategy)
 	}
-	if c.Durability != process && c.Durability != power {
+	if c.Durability != "" && c.Durability != process && c.Durability != power {
 		wrong("WithDurability(%.80q): there are %q and %q", c.Durability, process, power)
 	}
 	if c.Transport != inMemory && c.Transport != overNATS {

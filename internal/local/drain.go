@@ -21,9 +21,6 @@ func (r *run) draining() bool { return routine.Ready(r.opt.Drain) || r.unsafe !=
 
 // drain drains the topology for good.
 func (r *run) drain(ctx context.Context) error {
-	if err := r.lent.Drain(ctx); err != nil {
-		return err
-	}
 	r.begin(r.life.Drain(lifecycle.ToStop))
 	return r.drive(ctx)
 }

@@ -127,18 +127,6 @@ func (r *run) forgetStart(ctx context.Context) {
 	}
 }
 
-// sync puts all that the server has acknowledged on its disk, and reports whether it can.
-func (r *run) sync() (synced bool, err error) {
-	if r.opt.Durability == power || !r.keeps() {
-		return true, nil
-	}
-	if r.server == nil {
-		return false, nil
-	}
-	err = r.server.Sync()
-	return err == nil, err
-}
-
 func (r *run) storeName(id string) natsstore.Name {
 	return natsstore.Name{Domain: r.opt.Domain, Prefix: r.opt.Prefix, Topology: r.plan.Name, ID: id}
 }

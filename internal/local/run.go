@@ -143,6 +143,7 @@ type run struct {
 	transport channel.Transport // nats, or one within the process
 	claim     *natschan.Claim   // of the topology's name, on a server that others use
 	log       *natslog.Log      // nil: the strategy keeps none
+	logSyncer *embed.Syncer     // nil unless the run syncs its log
 	linger    *linger.Linger
 	demand    *demand.Demand
 	common    sync.Map       // contract.Task.Shared
@@ -209,10 +210,10 @@ func (r *run) open(ctx context.Context) (err error) {
 	dial.OnEvent = r.onEvent
 	if r.opt.Server == "" {
 		r.server, err = embed.Start(embed.Options{
-			Dir: r.opt.Dir, SyncAlways: r.opt.Durability == power, SyncInterval: syncInterval, MaxPayload: r.opt.MaxPayload,
+			Dir: r.opt.Dir, SyncOnRequest: r.opt.syncsOnRequest(), SyncInterval: syncInterval, MaxPayload: r.opt.MaxPayload,
 			OnStore:   r.onStore,
 			KeepStamp: r.strategy.Log != nil, // see stamp
-			Inventory: inventory.New(inventory.Options{Always: r.opt.Durability == power, Accept: r.onDamage}),
+			Inventory: inventory.New(inventory.Options{Accept: r.onDamage}),
 		})
 		if err != nil {
 			return err
@@ -237,18 +238,17 @@ func (r *run) open(ctx context.Context) (err error) {
 		Conn: r.nats.Control(), Prefix: r.opt.Prefix, Domain: r.opt.Domain, Notice: r.onNotice,
 		Temporary: r.server != nil && r.opt.Dir == "",
 	}
-	if r.server != nil && r.opt.Dir != "" && r.opt.Durability == power {
-		r.lent.Acknowledged = func(stream string, seq uint64) { inventory.Acknowledge(r.opt.Dir, stream, seq) }
+	r.lent.Unkept = !r.opt.Keeps()
+	if r.opt.syncsOnRequest() {
+		r.lent.Syncer = r.journalSyncer
 	}
 	if r.strategy.Log == nil {
 		return nil
 	}
-	opt := natslog.Options{Prefix: r.opt.Prefix, Topology: r.plan.Name, Plan: r.plan.Version, Durability: natslog.Durability(r.opt.Durability)}
+	opt := natslog.Options{Prefix: r.opt.Prefix, Topology: r.plan.Name, Plan: r.plan.Version}
 	opt.Domain, opt.Probe, opt.AnyPlan = r.opt.Domain, true, true
 	opt.PlanOf, opt.Layout, opt.Program = planOf(r.plan), r.plan.Layout(), r.program()
-	if r.server != nil {
-		opt.SyncInterval, opt.OnMetadata = syncInterval, r.server.UpdateInventory
-	}
+	r.setDurability(&opt)
 	if r.shared() {
 		if err := r.deleteLeftover(ctx); err != nil {
 			return err
@@ -295,10 +295,6 @@ func (r *run) open(ctx context.Context) (err error) {
 	}
 	return err
 }
-
-// syncInterval is how often the embedded server syncs its store under process durability. It bounds what the log
-// keeps for the case of a power cut.
-const syncInterval = 5 * time.Second
 
 func (r *run) close() error {
 	var errs []error
@@ -384,6 +380,9 @@ func (r *run) run(ctx context.Context) error {
 	}
 	stopped, err := r.lead(leading)
 	r.ended, r.last = time.Now(), r.infos()
+	if err == nil {
+		err = r.syncLog(context.WithoutCancel(ctx), checkpoint.End)
+	}
 	if err != nil && ctx.Err() == nil && r.rescuable(err) {
 		stopped = r.saveAround(ctx)
 	}
@@ -447,6 +446,9 @@ func (r *run) options(t *topology.Task) executor.Options {
 	if r.strategy.Keeps(t.Operator) {
 		o.Log, o.Config.Rules = r.log, rules.OfFormat(r.found.Format)
 		o.Config.Rested = r.log.Rested(t.Alias)
+		if r.logSyncer != nil {
+			o.Sync = r.syncLog
+		}
 	}
 	return o
 }

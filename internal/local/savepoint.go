@@ -12,6 +12,7 @@ import (
 
 	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/base/routine"
+	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/executor"
 	"github.com/askback/askback/internal/lifecycle"
 	"github.com/askback/askback/internal/savepoint"
@@ -129,6 +130,9 @@ func (r *run) serve(ctx context.Context, q *request) {
 	defer stop(nil)
 	defer context.AfterFunc(q.ctx, func() { stop(context.Cause(q.ctx)) })()
 	q.err = r.export(ctx, executor.Export{ID: newID(), Store: q}, lifecycle.Saving{Routine: q.routine})
+	if q.err == nil {
+		q.err = r.syncLog(ctx, checkpoint.End)
+	}
 	close(q.blocks)
 }
 

@@ -114,6 +114,13 @@
 //
 //	go test ./internal/sim -run 'TestReaders$' -seeds 20000 -timeout 2h -v
 //
+// # Power cuts
+//
+// Under Scenario.WithSyncs the tasks that face outside sync the log, as a local run does by default. A power cut then
+// takes all other records, and excuses nothing.
+//
+//	go test ./internal/sim -run 'TestPowerCuts$' -seeds 20000 -timeout 2h -v
+//
 // # Finding and keeping failures
 //
 // The command askback sim sweeps over seeds, prints the last steps before a violation, and looks for a smaller scenario

@@ -32,7 +32,9 @@ type instance struct {
 	begin   checkpoint.Pos     // of its first record
 	standby *standby           // that it was
 	answers []task.Answer
-	writing bool // a record is being written, and waits for the log
+	writing bool           // a record is being written, and waits for the log
+	syncing bool           // the core waits for a sync
+	syncTo  checkpoint.Pos // which covers the log up to here
 	box     box
 	audit   *audit   // nil unless the strategy is backtrack
 	storing snapshot // that the writer took last
@@ -183,8 +185,12 @@ func (in *instance) write() {
 	}
 }
 
-// answer hands the oldest answer to the core.
+// answer hands the oldest answer to the core, or that of a sync.
 func (in *instance) answer() {
+	if in.syncing && (len(in.answers) == 0 || in.w.chance(2)) {
+		in.synced()
+		return
+	}
 	a := in.answers[0]
 	in.answers = in.answers[1:]
 	in.w.log(line{what: "answer", who: in.task.Alias, inc: in.inc, a: uint64(a.Kind)})

@@ -30,7 +30,7 @@ func (k *partitioned) justified(t *topology.Task, err error) bool {
 	if k.books[t.Operator.Name] == nil {
 		return k.removed != "" && cause == failure.InputGone && strings.Contains(err.Error(), "partition "+k.removed+" ")
 	}
-	forgot := k.w.result.Cuts > 0 || k.w.damaged
+	forgot := k.w.cutsExcuse() || k.w.damaged
 	return (forgot || k.deployed) && cause == failure.ReplayDiffers ||
 		k.afresh && (cause == failure.OutputTaken || cause == failure.OutputLost)
 }

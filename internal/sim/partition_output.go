@@ -43,7 +43,7 @@ func (o *bookOutput) Claim(context.Context) (string, error) {
 	}
 	l := o.book
 	if run := o.task.Run; run != 0 {
-		o.k.afresh = o.k.afresh || l.run != 0 && l.run != run && o.k.w.has(forgets)
+		o.k.afresh = o.k.afresh || l.run != 0 && l.run != run && o.k.w.has(forgets) && !o.k.w.scenario.Settings.Syncs
 		l.run = run
 	}
 	l.claims++

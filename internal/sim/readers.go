@@ -116,6 +116,9 @@ func (w *World) readOf(in *instance) {
 	w.event("read", in.task.Alias, in.inc, s.String())
 	answer := func() {
 		in.waiting--
+		if w.scenario.Bug != ShownUnsynced {
+			w.sync()
+		}
 		w.event("shows", in.task.Alias, in.inc, s.String())
 		n.answered++
 		shown.add(s, n)
@@ -145,7 +148,7 @@ func (w *World) upsetReaders() {
 // keepsReads reports whether the promise to readers holds. A log that loses records voids it.
 func (w *World) keepsReads() bool {
 	damaged := slices.ContainsFunc(w.memory, func(m memory) bool { return m.damaged })
-	return w.strategy.Guarantee() == strategy.ExactlyOnce && w.result.Cuts == 0 && !w.damaged && !damaged
+	return w.strategy.Guarantee() == strategy.ExactlyOnce && !w.cutsExcuse() && !w.damaged && !damaged
 }
 
 // judgeReads checks that the history which has survived passes through all that was shown.

@@ -43,7 +43,7 @@ const (
 // Bugs lists all bugs that can be planted.
 var Bugs = slices.Concat([]Bug{PurgeTooEarly, EagerRemoval, NoTrial, LocalUnrecorded, Unlogged}, CoreBugs, TypedBugs, TimeBugs, TimerBugs, PartitionBugs, HandoverBugs, TroubleBugs,
 	[]Bug{lifecycle.OneLook, lifecycle.NoHold, lifecycle.OneProof},
-	StandbyBugs, ReaderBugs, bugs.Backtrack, ack.Bugs, AckerBugs, barrier.Bugs)
+	StandbyBugs, ReaderBugs, PowerBugs, bugs.Backtrack, ack.Bugs, AckerBugs, barrier.Bugs)
 
 // Settings are chosen small, so that windows, bounds and cuts of frames matter.
 type Settings struct {
@@ -64,6 +64,8 @@ type Settings struct {
 	FollowEvery int `json:"follow_every,omitempty"` // steps between two readings of some standby; 0: there is none
 
 	ReadEvery int `json:"read_every,omitempty"` // steps between two reads of some task's state; 0: there is none
+
+	Syncs bool `json:"syncs,omitempty"` // see WithSyncs
 
 	Memory bool `json:"memory,omitempty"` // tasks in one place exchange frames in memory; see package workerchan
 	// Bundles is how many times as fast as the world's the clock of package bundlechan runs, whose

@@ -71,7 +71,7 @@ func (w *World) once() {
 			in.write()
 		}
 	case r < 93:
-		if in := w.some(func(in *instance) bool { return !in.paused && len(in.answers) > 0 }); in != nil {
+		if in := w.some(func(in *instance) bool { return !in.paused && in.awaits() }); in != nil {
 			in.answer()
 		}
 	case r < 96:
@@ -229,7 +229,7 @@ func (w *World) cut() {
 	}
 	w.power++
 	clear(w.recorded)
-	n := w.store.Cut(w.rand.IntN(w.scenario.Settings.SyncLag + 1))
+	n := w.store.Cut(w.cutSize())
 	w.forgotten()
 	w.event("cut", msgid.Alias{}, 0, fmt.Sprintf("the power fails, the log loses %d records", n))
 	w.result.Cuts++
@@ -361,7 +361,7 @@ func (w *World) stir() (any bool) {
 			in.write()
 			any = true
 		}
-		if !in.dead && len(in.answers) > 0 {
+		if !in.dead && in.awaits() {
 			in.answer()
 			any = true
 		}

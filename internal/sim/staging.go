@@ -192,7 +192,7 @@ func (s *staging) begin() error {
 		return nil
 	}
 	for batch, items := range s.world.effects[s.alias] {
-		if batch > s.batch && len(items) > 0 && s.world.result.Cuts == 0 {
+		if batch > s.batch && len(items) > 0 && !s.world.cutsExcuse() {
 			return bolt.Permanent(fmt.Errorf("%w: batch %d of %v, which is at %d", errVisible, batch, s.alias, s.batch))
 		}
 	}
@@ -215,7 +215,7 @@ func (s *staging) find(p piece) (*stagedFile, error) {
 		return nil, bolt.Permanent(fmt.Errorf("%w: file %d with %d items of %v", errStagedLost, p.id, p.size, s.alias))
 	}
 	f := s.world.files[p.id]
-	if f.removed && !f.visible && s.world.result.Cuts == 0 {
+	if f.removed && !f.visible && !s.world.cutsExcuse() {
 		return nil, bolt.Permanent(fmt.Errorf("%w: file %d of %v/%d was removed", errStagedLost, p.id, s.alias, f.incarnation))
 	}
 	return f, nil

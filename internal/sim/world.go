@@ -257,6 +257,7 @@ func (w *World) incarnate(s *slot) (*instance, error) {
 			return nil, &checkpoint.DamagedError{Alias: s.task.Alias, What: "some record was lost"}
 		}
 		history, in.writer, in.log, in.begin = h, task.NewLogWriter(writer), writer, writer.Last()
+		w.sync()
 		w.restored(s.task, h.Incarnation)
 	}
 	in.inc, s.last = history.Incarnation, history.Incarnation
@@ -296,6 +297,7 @@ func (w *World) restore(s *slot, in *instance, history *checkpoint.History) erro
 		cfg.Wide = 1
 	}
 	in.allowPortions(&cfg)
+	in.allowSyncs(&cfg)
 	warm := false
 	if b := in.standby; b != nil {
 		defer b.Close()
@@ -527,7 +529,7 @@ func (w *World) effect(alias msgid.Alias, batch uint64, items history) {
 		w.effects[alias] = map[uint64]history{}
 	}
 	old, again := w.effects[alias][batch]
-	if again && w.result.Cuts == 0 && !w.damaged && !slices.EqualFunc(old, items, same) {
+	if again && !w.cutsExcuse() && !w.damaged && !slices.EqualFunc(old, items, same) {
 		w.violate("I1", "%v commits batch %d with other contents than before", alias, batch)
 	}
 	w.effects[alias][batch] = append(history(nil), items...)

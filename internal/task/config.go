@@ -97,6 +97,10 @@ type Config struct {
 	Rand func() uint64    // source of ctx.Rand's fresh values; default: a generator seeded by the system
 	Log  *zap.Logger      // default: none
 
+	// Sync has the caller put all that the log has now on the disk, and then call Core.Synced. There is one call at a
+	// time, and it must not block. Default: nothing waits for the disk. See synced.go.
+	Sync func()
+
 	// Wake has the caller run Work again: an outside call of the operator is done (package lookup). It is called from any
 	// goroutine, and must not block. Default: Work makes such calls itself, one at a time, so that a run is repeatable.
 	Wake func()

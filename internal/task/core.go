@@ -34,6 +34,7 @@ type Core struct {
 	savepoints savepoints
 
 	call   call
+	syncs  syncQueue
 	facts  facts.Set
 	late   Lost // as the operator has last counted
 	closed bool
@@ -52,8 +53,8 @@ func (c *Core) Start() {
 	c.sink.oweUnchecked()
 }
 
-// Receive takes a message that came for the task. A damaged, foreign or forged one is counted and dropped.
-func (c *Core) Receive(m channel.Message) {
+// receive is Receive for a message that need not wait for a sync.
+func (c *Core) receive(m channel.Message) {
 	if channel.IsSignal(m.Payload) {
 		c.receiveSignal(m)
 		return
@@ -200,8 +201,8 @@ func (c *Core) Status() *recovery.Status { return c.machine.Status() }
 // Operator returns the bolt or the spout, for its owner to look at between calls.
 func (c *Core) Operator() any { return c.op.made }
 
-// Answered takes an answer of the log writer.
-func (c *Core) Answered(a Answer) {
+// answered is Answered for an answer that need not wait for a sync.
+func (c *Core) answered(a Answer) {
 	c.snapshots.answered(a)
 	c.releaseReads()
 }

@@ -35,7 +35,7 @@
 // What an operator can do is found out once, in operator.go; what it sees of its task is in
 // context.go. Package contract declares both. Drains and trials enter through phase.go; see also probation.go.
 //
-// A read of state is released like a frame; see reads.go.
+// A read of state is released like a frame; see reads.go. What takes effect outside waits for the disk; see synced.go.
 //
 // Strategy acker also follows the tuple trees that a task takes part in. Its machine brings a tracking.Tracker, which the
 // core calls for each tuple; with other strategies there is none.

@@ -20,10 +20,20 @@ func (l *Log) Cut(n int) int {
 }
 
 // Sync puts all entries beyond the reach of a Cut.
-func (l *Log) Sync() {
+func (l *Log) Sync() { l.SyncTo(checkpoint.End) }
+
+// SyncTo is Sync for the entries up to a position.
+func (l *Log) SyncTo(at checkpoint.Pos) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.synced = l.last
+	l.synced = max(l.synced, min(at, l.last))
+}
+
+// End returns the position of the newest entry of any alias.
+func (l *Log) End() checkpoint.Pos {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.last
 }
 
 // Regress takes the log back as Cut does, while its writers live: strays may still arrive.

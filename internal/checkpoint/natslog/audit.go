@@ -17,9 +17,12 @@ import (
 // AuditEvery is how often the party that has made a log calls Audit.
 const AuditEvery = 30 * time.Second
 
-// Shortened is what a user is told when Audit reports that.
-const Shortened = "the task log has lost its newest entries, so output may repeat: " +
+// Shortened is what a user is told when Audit reports that. It happens only under Process, which declares that loss.
+const Shortened = "the task log has lost its newest entries, as durability process allows: " +
 	"if the NATS server had no power cut, check its disk"
+
+// ErrShortened is the error of Audit under Options.RefuseShortened.
+var ErrShortened = errors.New("the NATS server has lost the newest entries of the task log, as in a power cut")
 
 // auditKey has the auditNote in the stream's metadata, which the server keeps apart from the entries.
 const auditKey = "askback.audit"
@@ -100,7 +103,6 @@ func (l *Log) auditOnly(ctx context.Context) (shortened bool, err error) {
 	}
 	found.noted = before.noted
 	note := auditNote{Instance: l.instance, Least: map[string]stamp{}, Dropped: found.dropped}
-	shortened = found.dropped != 0 && found.dropped != found.noted.Dropped && found.lost == 0
 	for i, task := range tasks {
 		name, e := task.String(), newest[i]
 		least := found.noted.Least[name]
@@ -117,6 +119,12 @@ func (l *Log) auditOnly(ctx context.Context) (shortened bool, err error) {
 		shortened = shortened || name == found.noted.NewestOf && found.noted.Newest.after(e)
 		note.add(name, least, e)
 	}
+	if shortened && damage == nil && l.opt.RefuseShortened { // the note stays, so that the next start is refused too
+		return false, ErrShortened
+	}
+	// The server also cuts off an entry that it was writing when it was killed, and has never acknowledged.
+	torn := found.dropped != 0 && found.dropped != found.noted.Dropped && found.lost == 0
+	shortened = shortened || torn && !l.sync.always && !l.opt.RefuseShortened
 	if !found.pending {
 		err = l.noteAudit(ctx, found.noted, note)
 	}

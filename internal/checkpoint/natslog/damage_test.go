@@ -5,18 +5,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
-	"github.com/askback/askback/internal/base/guest"
 	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/natslog"
@@ -159,9 +156,14 @@ func TestDamagedLeaderAfterRestart(t *testing.T) {
 	p.check(t, h)
 }
 
+// unaware is a log whose leader does not know of its loss.
+type unaware struct{ *natslog.Log }
+
+func (unaware) Doubts(context.Context, checkpoint.Pos) (bool, error) { return false, nil }
+
 // blind is a log whose followers are silent, and whose leader has lost the entries of a task behind a position.
 type blind struct {
-	*natslog.Log
+	unaware
 	last checkpoint.Entry
 }
 
@@ -173,7 +175,7 @@ func (b blind) Read(ctx context.Context, task msgid.Alias, from, to checkpoint.P
 	return b.Log.Read(ctx, task, from, min(to, b.last.Pos), yield)
 }
 
-// A restore that only the damaged leader has answered goes on from an earlier moment, and is followed by a warning.
+// A restore that only the damaged leader has answered waits if that reports a loss. Else its task fails later.
 func TestDamagedLeaderAndSilentFollowers(t *testing.T) {
 	t.Parallel()
 	const damaged = 1
@@ -192,12 +194,13 @@ func TestDamagedLeaderAndSilentFollowers(t *testing.T) {
 	servers.Lead(nc, l.Stream(), damaged)
 	_ = must.Get(l.Last(t.Context(), p.task)) // the leader cuts its file when it reads there
 
-	var log bytes.Buffer
-	ctx, leave := guest.Enter(t.Context(), slog.New(slog.NewTextHandler(&log, nil)))
-	defer leave()
-	_, _, err = checkpoint.Open(ctx, l, whole.task, smallRecords)
+	ctx := t.Context()
+	if !must.Get(l.Doubts(ctx, kept.Pos)) {
+		t.Error("a restore does not wait for the followers")
+	}
+	healthy, _, err := checkpoint.Open(ctx, unaware{l}, whole.task, smallRecords)
 	must.Do(t, err)
-	w, _, err = checkpoint.Open(ctx, blind{l, kept}, p.task, smallRecords)
+	w, _, err = checkpoint.Open(ctx, blind{unaware{l}, kept}, p.task, smallRecords)
 	must.Do(t, err)
 	if must.Get(l.Synced(ctx, p.task, w.Last()+1)) && l.Rechecks(p.task) {
 		t.Error("the task may purge before the recheck")
@@ -205,8 +208,9 @@ func TestDamagedLeaderAndSilentFollowers(t *testing.T) {
 	for l.Rechecks(p.task) || l.Rechecks(whole.task) {
 		must.Do(t, retry.Sleep(ctx, 10*time.Millisecond))
 	}
-	if got := log.String(); strings.Count(got, "without its newest entries") != 1 || !strings.Contains(got, "task=b") {
-		t.Errorf("the log is %q, want one warning of task b", got)
+	must.Do(t, healthy.Append(ctx, []byte("more")))
+	if err := w.Append(ctx, []byte("more")); !errors.Is(err, checkpoint.ErrDamaged) {
+		t.Errorf("the task that has passed over an entry goes on: %v", err)
 	}
 }
 

@@ -26,7 +26,8 @@
 // JetStream acknowledges before it syncs to disk unless sync_interval is "always", which is a setting of the server: a client can
 // neither choose it for a stream nor ask for it. So Options.Durability states the operator's configuration, and decides one
 // thing only: how soon old snapshots may be purged. With Power stated for a server without that setting, a power cut may
-// take the only snapshot that purging has left.
+// take the only snapshot that purging has left. A caller that syncs the server's files itself gives Process and
+// Options.OnDisk.
 //
 // # Damage
 //

@@ -107,6 +107,11 @@ func (l *Log) Relabel(ctx context.Context, to Label) error {
 func (l *Log) updateMetadata(ctx context.Context, edit func(m map[string]string, last uint64)) error {
 	l.editing.Lock()
 	defer l.editing.Unlock()
+	if l.opt.BeforeMetadata != nil {
+		if err := l.opt.BeforeMetadata(); err != nil {
+			return err
+		}
+	}
 	ctx, cancel := l.limit(ctx)
 	defer cancel()
 	s, err := l.js.Stream(ctx, l.name)

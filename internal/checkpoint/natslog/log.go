@@ -93,6 +93,9 @@ func (l *Log) Append(ctx context.Context, alias msgid.Alias, expect checkpoint.P
 	if most := l.MaxEntry(); len(data) > most {
 		return fail(fmt.Errorf("%w: %d bytes, at most %d; raise the server's max_payload", checkpoint.ErrTooLarge, len(data), most))
 	}
+	if err := l.rechecks.verdict(alias); err != nil {
+		return fail(err)
+	}
 	seen := l.sync.newest()
 	m := nats.Msg{
 		Subject: l.subject(alias),

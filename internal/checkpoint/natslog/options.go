@@ -33,6 +33,10 @@ type Options struct {
 	// SyncInterval is the server's sync_interval; default: that with which the stream was made, else 2 minutes, which is
 	// the server's default. It matters under Process only: an entry counts as safe from a power cut after twice that time.
 	SyncInterval time.Duration
+	// OnDisk returns a position up to which the caller has synced the stream. Default: only the server syncs.
+	OnDisk func() uint64
+	// RefuseShortened makes Audit fail with ErrShortened where it would report a shortened log.
+	RefuseShortened bool
 	// Replicas of the stream; default 1. One that exists with fewer gets more.
 	Replicas int
 	// MaxBytes limits the stream when it is made; default: no limit. An append without room fails with ErrFull; no entry is
@@ -40,6 +44,8 @@ type Options struct {
 	MaxBytes int64
 	// Metadata are added to those of the stream when it is made.
 	Metadata map[string]string
+	// BeforeMetadata is called before each change of the stream's metadata. Its error prevents the change.
+	BeforeMetadata func() error
 	// OnMetadata is called after each change of the stream's metadata, before the change is relied on.
 	OnMetadata func()
 	// Attach leaves the making of the stream to another party: Open and Reopen fail with checkpoint.ErrGone while there is

@@ -2,21 +2,20 @@ package natslog
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
-	"github.com/askback/askback/internal/base/guest"
+	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/transport/jsapi"
 	"github.com/askback/askback/msgid"
 )
 
-// This file asks the followers once more after a restore. If all have just restarted under the same leader, only that
-// one has answered, and nothing shows it. To wait for them would delay every restore, so a loss is a warning.
-
-// passedOverWarning is what a user is told of a loss that a recheck finds.
-const passedOverWarning = "a task was restored without its newest entries, which the leader of the task log had " +
-	"lost, so output may repeat: check the disks of the NATS servers, and restart them one at a time"
+// This file guards a restore against a leader that has lost entries. If all followers have just restarted under that
+// leader, only it answers, and nothing shows their silence. To wait for them would delay every restore by seconds. So
+// a restore waits if the leader reports a loss. A leader may not know of its loss, so the followers are asked once more
+// after each restore, and the task fails if it has passed over an entry.
 
 // recheckTries is how often a recheck asks servers that do not answer.
 const recheckTries = 20
@@ -25,6 +24,7 @@ const recheckTries = 20
 type rechecks struct {
 	mu      sync.Mutex
 	waiting map[begin]bool
+	failed  sync.Map // by task: the error of one that has passed over an entry
 }
 
 type begin struct {
@@ -59,7 +59,40 @@ func (r *rechecks) precede(task msgid.Alias, at checkpoint.Pos) bool {
 	return false
 }
 
+// verdict returns the error of a task that has failed its recheck.
+func (r *rechecks) verdict(task msgid.Alias) error {
+	found, _ := r.failed.Load(task)
+	err, _ := found.(error)
+	return err
+}
+
 var _ checkpoint.Rechecker = (*Log)(nil)
+
+// Doubts implements checkpoint.Rechecker.
+func (l *Log) Doubts(ctx context.Context, last checkpoint.Pos) (bool, error) {
+	if l.Replicas() <= 1 {
+		return false, nil
+	}
+	info, err := l.describe(ctx, "")
+	if err != nil || !l.api().ListsHoles(info.State) {
+		return false, err
+	}
+	asking, cancel := l.limit(ctx)
+	defer cancel()
+	api := l.api()
+	api.Request = l.request // a question is lost with a leader
+	loss, err := api.Lost(asking)
+	if err != nil {
+		return false, l.readError(l.unheard(asking, err))
+	}
+	if !slices.ContainsFunc(loss.Msgs, func(seq uint64) bool { return seq > uint64(last) }) {
+		return false, nil
+	}
+	if err := retry.Sleep(ctx, followersAnswer); err != nil {
+		return false, l.readError(unanswered(err))
+	}
+	return true, nil
+}
 
 // Recheck implements checkpoint.Rechecker. A follower has taken the begin record, so it answers after followersAnswer.
 // The recheck outlives ctx, since the task may have restarted by then, and ends with the connection.
@@ -80,7 +113,9 @@ func (l *Log) recheckLater(ctx context.Context, b begin, tries int) {
 			return
 		}
 		if lost {
-			guest.Of(ctx).Warn(passedOverWarning, "task", b.task.String(), "stream", l.name)
+			const what = "the task was restored without its newest entries, which the leader of the NATS servers had " +
+				"lost: check the disks of the servers, and restart them one at a time"
+			l.rechecks.failed.Store(b.task, &checkpoint.DamagedError{Alias: b.task, Near: b.pos, What: what})
 		}
 		l.rechecks.remove(b)
 	})

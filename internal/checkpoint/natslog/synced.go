@@ -14,14 +14,14 @@ import (
 	"github.com/askback/askback/msgid"
 )
 
-// Synced implements checkpoint.Log. Under Power every entry is synced. Under Process an entry is synced when it is in the
-// log, and the server's clock has moved by two sync intervals since the server got it: had a power cut taken it, it would not
-// be there. An entry that is known to be younger is not looked for.
+// Synced implements checkpoint.Log. Under Power every entry is synced, and so is one up to Options.OnDisk. Any other
+// entry is synced when it is in the log, and the server's clock has moved by two sync intervals since the server got
+// it: had a power cut taken it, it would not be there. An entry that is known to be younger is not looked for.
 func (l *Log) Synced(ctx context.Context, alias msgid.Alias, at checkpoint.Pos) (bool, error) {
 	if l.rechecks.precede(alias, at) { // a purge would remove what the recheck looks for
 		return false, nil
 	}
-	if l.sync.always {
+	if l.sync.always || l.opt.OnDisk != nil && uint64(at) <= l.opt.OnDisk() {
 		return true, nil
 	}
 	if l.sync.young(at) {

@@ -49,11 +49,7 @@ func conf(o *Options, n int, k keys, t tokens) string {
 	line("")
 	line("jetstream {")
 	line("  store_dir: %q", filepath.Join(o.StoreDir, name))
-	if o.SyncAlways {
-		line("  sync_interval: always  # nothing acknowledged is lost in a power cut: durability power")
-	} else {
-		line("  sync_interval: %q  # a power cut loses newer writes: durability process", o.SyncInterval.String())
-	}
+	line("  sync_interval: always  # with a duration a power cut loses writes, and nimbus needs --durability process")
 	line("}")
 	if len(o.Servers) == 1 {
 		return b.String()

@@ -95,10 +95,7 @@ func (s *draft) fill(o *Options) error {
 	k := newKeys()
 	t := k.issue(o.Prefix, natscluster.Subjects(o.Prefix), o.MaxConnections)
 	var workers strings.Builder
-	var made issuerFile
-	if !o.SyncAlways {
-		made.SyncInterval = o.SyncInterval.String()
-	}
+	made := issuerFile{SyncInterval: syncAlways}
 	for n := range cluster.Accounts {
 		fmt.Fprintln(&workers, k.workers[n].seed())
 		made.Accounts = append(made.Accounts, issuerAccount{Account: k.workers[n].public, Seed: k.signing[n].seed()})

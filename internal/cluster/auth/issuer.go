@@ -26,6 +26,7 @@ var ErrIssue = errors.New("cannot issue")
 type Issuer struct {
 	p        natscluster.Subjects
 	sync     time.Duration
+	always   bool
 	accounts [cluster.Accounts]signer
 }
 
@@ -65,7 +66,8 @@ func ReadIssuer(path string, p natscluster.Subjects) (*Issuer, error) {
 		return nil, fmt.Errorf("%s is no issuer file of this version's \"askback auth init\": want a JSON object with %d accounts and their seeds", path, cluster.Accounts)
 	}
 	i := &Issuer{p: p}
-	if i.sync, err = time.ParseDuration(cmp.Or(f.SyncInterval, "0")); err != nil {
+	i.always = f.SyncInterval == syncAlways
+	if i.sync, err = time.ParseDuration(cmp.Or(f.SyncInterval, "0")); err != nil && !i.always {
 		return nil, fmt.Errorf("%s: sync_interval: %w", path, err)
 	}
 	for n, a := range f.Accounts {
@@ -79,9 +81,14 @@ func ReadIssuer(path string, p natscluster.Subjects) (*Issuer, error) {
 // SyncInterval returns the sync_interval of the servers' configurations that were made with the issuer; 0: it is not known.
 func (i *Issuer) SyncInterval() time.Duration { return i.sync }
 
+// SyncsAlways reports whether those configurations have the servers sync each write before they acknowledge it.
+func (i *Issuer) SyncsAlways() bool { return i.always }
+
+const syncAlways = "always"
+
 type issuerFile struct {
 	Accounts []issuerAccount `json:"accounts"`
-	// SyncInterval is that of the servers' configurations; "" if they sync before they acknowledge.
+	// SyncInterval is that of the servers' configurations; releases up to 0.4 wrote a duration or nothing.
 	SyncInterval string `json:"sync_interval,omitempty"`
 }
 

@@ -35,11 +35,6 @@ type Options struct {
 	// MaxConnections is how many clients each server takes; default 4096. Workers get three quarters of them, so that they
 	// cannot keep nimbus, supervisors and people out.
 	MaxConnections int
-	// SyncAlways makes JetStream sync to the disk before it acknowledges, so that nothing acknowledged is lost in a
-	// power cut. Nimbus then needs --durability power.
-	SyncAlways bool
-	// SyncInterval is how often it syncs otherwise; default 10 s.
-	SyncInterval time.Duration
 	// Installed is the directory in which a server's files will lie on its host; default the directory of Init.
 	Installed string
 	// StoreDir is the directory in which servers keep their streams, each in one of its own name below; default
@@ -116,7 +111,6 @@ func (o *Options) normalize(dir string) error {
 	if o.MaxConnections < leastConnections {
 		return fmt.Errorf("%w: MaxConnections is %d: want at least %d", ErrOptions, o.MaxConnections, leastConnections)
 	}
-	o.SyncInterval = cmp.Or(o.SyncInterval, 10*time.Second)
 	o.Installed = cmp.Or(o.Installed, dir)
 	o.StoreDir = cmp.Or(o.StoreDir, filepath.Join(o.Installed, "store"))
 	if err := cluster.CheckName("prefix", o.Prefix, msgid.MaxName); err != nil {
@@ -141,8 +135,6 @@ func (o *Options) normalize(dir string) error {
 		return fmt.Errorf("%w: validity of credentials of %v: want a minute to ten years", ErrOptions, o.UserValidity)
 	case o.MaxPayload < 64<<10 || o.MaxPayload > maxPayload:
 		return fmt.Errorf("%w: max payload of %d bytes: want %d to %d", ErrOptions, o.MaxPayload, 64<<10, maxPayload)
-	case o.SyncInterval < time.Millisecond:
-		return fmt.Errorf("%w: sync interval of %v: want at least 1ms", ErrOptions, o.SyncInterval)
 	}
 	for _, path := range []string{o.Installed, o.StoreDir} {
 		if !filepath.IsAbs(path) || strings.ContainsAny(path, "\"\\\r\n\x00") {

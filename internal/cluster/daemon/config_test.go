@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"io"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/cluster/auth"
 	"github.com/askback/askback/internal/cluster/settings"
+	"github.com/askback/askback/internal/testkit/must"
 )
 
 // parse reads the flags of a program.
@@ -48,17 +50,36 @@ func TestConfiguration(t *testing.T) {
 	}
 }
 
-// Nimbus knows the servers' sync_interval from the issuer, unless it is set.
-func TestSyncInterval(t *testing.T) {
+// Nimbus knows from the issuer how the servers sync, unless it is told.
+func TestDurabilityOfIssuer(t *testing.T) {
 	keys := filepath.Join(t.TempDir(), "keys")
-	if _, err := auth.Init(keys, auth.Options{Servers: []auth.Server{{Hosts: []string{"127.0.0.1"}}}, SyncInterval: 10 * time.Second}); err != nil {
+	if _, err := auth.Init(keys, auth.Options{Servers: []auth.Server{{Hosts: []string{"127.0.0.1"}}}}); err != nil {
 		t.Fatal(err)
 	}
-	for args, want := range map[string]time.Duration{"": 10 * time.Second, " --sync-interval 1m": time.Minute} {
+	file := filepath.Join(keys, "issuer.json")
+	made := string(must.Get(os.ReadFile(file)))
+	type outcome struct {
+		durability natslog.Durability
+		interval   time.Duration
+		unsynced   bool
+	}
+	for _, c := range []struct {
+		sync, args string
+		want       outcome
+	}{
+		{"always", "", outcome{natslog.Power, 0, false}},
+		{"always", " --durability process --sync-interval 1m", outcome{natslog.Process, time.Minute, false}},
+		{"10s", "", outcome{"", 10 * time.Second, true}},
+		{"10s", " --durability process", outcome{natslog.Process, 10 * time.Second, false}},
+		{"10s", " --durability power", outcome{natslog.Power, 10 * time.Second, false}},
+	} {
+		must.Do(t, os.WriteFile(file, []byte(strings.Replace(made, `"always"`, `"`+c.sync+`"`, 1)), 0o600))
 		n := newNimbus()
-		parse(t, n.table, strings.ReplaceAll("--creds KEYS/nimbus.creds --trust KEYS/trust --issuer KEYS/issuer.json", "KEYS", keys)+args)
-		if _, err := n.program(io.Discard); err != nil || n.SyncInterval != want {
-			t.Errorf("%q: %v, %v, want %v", args, n.SyncInterval, err, want)
+		const args = "--creds KEYS/nimbus.creds --trust KEYS/trust --issuer KEYS/issuer.json"
+		parse(t, n.table, strings.ReplaceAll(args, "KEYS", keys)+c.args)
+		_, err := n.program(io.Discard)
+		if got := (outcome{n.Durability, n.SyncInterval, n.Unsynced}); err != nil || got != c.want {
+			t.Errorf("%s%s: %v, %v, want %v", c.sync, c.args, got, err, c.want)
 		}
 	}
 }

@@ -25,7 +25,7 @@ type nimbusProgram struct {
 func newNimbus() *nimbusProgram {
 	n := &nimbusProgram{common: common{table: settings.New("nimbus")}}
 	n.Detection, n.Lease, n.StopWait, n.LoginFor = cluster.Detection, 2*time.Second, 5*time.Second, 24*time.Hour
-	n.KeepPrograms, n.Durability = 24*time.Hour, natslog.Process
+	n.KeepPrograms = 24 * time.Hour
 	t := n.table
 	AddConnection(t, &n.Connection)
 	t.Add(&n.trust, settings.Setting{Name: "trust", Unit: "file", About: "the signers whose programs may run, from \"askback auth init\"; needed with --creds"})
@@ -37,7 +37,8 @@ func newNimbus() *nimbusProgram {
 	t.Add(&n.LoginFor, settings.Setting{Name: "login-for", About: "how long a worker's permissions hold before it must renew them"})
 	t.Add(&n.KeepPrograms, settings.Setting{Name: "keep-programs", About: "how long a program without a topology stays in the object store"})
 	t.Add(&n.Replicas, settings.Setting{Name: "replicas", About: "the number of NATS servers that keep each record", Otherwise: "3 where there are as many, else 1"})
-	t.Add((*string)(&n.Durability), settings.Setting{Name: "durability", Unit: "process or power", About: "the promise of the NATS servers' settings: acknowledged writes survive crashes of processes, or (sync_interval: always) a power cut too"})
+	t.Add((*string)(&n.Durability), settings.Setting{Name: "durability", Unit: "process or power", About: "the promise of the NATS servers' settings: acknowledged writes survive crashes of processes, or (sync_interval: always) a power cut too",
+		Otherwise: "power for the servers that \"askback auth init\" has configured, process without --issuer"})
 	t.Add(&n.SyncInterval, settings.Setting{Name: "sync-interval", About: "the sync_interval of the NATS servers: a log keeps what is younger than three of them",
 		Otherwise: "that of the servers' configurations that \"askback auth init\" made with --issuer, else 2m, which is NATS's own"})
 	t.Add((*settings.Bytes)(&n.TaskLogSize), settings.Setting{Name: "task-log-size", About: "the room of a topology's log in the servers' store, unless its submission asks for another",
@@ -89,6 +90,10 @@ func (n *nimbusProgram) program(logs io.Writer) (made *nimbus.Nimbus, err error)
 	if issuer != nil {
 		n.Issuer = liveIssuer{issuer}
 		n.SyncInterval = cmp.Or(n.SyncInterval, issuer.Get().SyncInterval())
+		if issuer.Get().SyncsAlways() {
+			n.Durability = cmp.Or(n.Durability, natslog.Power)
+		}
+		n.Unsynced = n.Durability == ""
 	}
 	n.Expiries = n.ownExpiries(n.Log, n.Connection, func() string { return "nimbus " + made.Name() })
 	return nimbus.New(n.Config)

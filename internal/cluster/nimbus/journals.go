@@ -15,6 +15,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
+	"github.com/askback/askback/internal/connector/localrun"
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/internal/transport/natscheck"
 	"github.com/askback/askback/msgid"
@@ -25,8 +26,9 @@ import (
 
 // Keys of a journal's metadata.
 const (
-	journalKey = "askback.journal" // its owner; see cluster.Record.JournalOwner
-	idleKey    = "askback.idle"    // set while it reserves only what it holds
+	journalKey   = "askback.journal"   // its owner; see cluster.Record.JournalOwner
+	idleKey      = "askback.idle"      // set while it reserves only what it holds
+	submittedKey = "askback.submitted" // when the job that reads it was submitted
 )
 
 // maxJournals bounds the streams that the workers of one job can have made.
@@ -55,7 +57,7 @@ func (t *term) journal(ctx context.Context, who sender, q *cluster.JournalReques
 	return t.answerLater(ctx, r, pageTimeout, func(ctx context.Context) (any, error) {
 		var a cluster.JournalReply
 		a.Stream, a.Subjects = t.subjects.Journal(owner, q.Source)
-		err := t.makeJournal(ctx, owner, q, &a)
+		err := t.makeJournal(ctx, record, q, &a)
 		if err == nil && t.cfg.Issuer != nil {
 			a.JWT, err = t.cfg.Issuer.IssueJournal(q.Key, q.Slot, owner, q.Source, t.cfg.LoginFor)
 		}
@@ -64,7 +66,10 @@ func (t *term) journal(ctx context.Context, who sender, q *cluster.JournalReques
 }
 
 // makeJournal makes a journal with as many replicas as a log, or sets the limits that are given.
-func (t *term) makeJournal(ctx context.Context, owner string, q *cluster.JournalRequest, a *cluster.JournalReply) error {
+func (t *term) makeJournal(ctx context.Context, record *cluster.Record, q *cluster.JournalRequest,
+	a *cluster.JournalReply,
+) error {
+	owner := record.JournalOwner()
 	if !t.journals.TryLock() { // requests are repeated, and must not take all of asyncSlots
 		return errors.New("nimbus is busy with a journal")
 	}
@@ -107,10 +112,15 @@ func (t *term) makeJournal(ctx context.Context, owner string, q *cluster.Journal
 		c.MaxBytes += held
 	}
 	delete(c.Metadata, idleKey)
+	reader, submitted := c.Metadata[submittedKey], record.Submitted.UTC().Format(time.RFC3339Nano)
+	if held > 0 && reader != submitted && (idle || reader != "") { // an earlier job has left it
+		c.Metadata[localrun.ReadKey] = "true"
+	}
+	c.Metadata[submittedKey] = submitted
 	c.Subjects = []string{a.Subjects + ".>"}
 	if i < 0 {
 		err = natscheck.Create(ctx, func() error { _, err := t.js.CreateStream(ctx, c); return err })
-	} else if idle || c.MaxBytes != was.MaxBytes || c.MaxAge != was.MaxAge || c.Duplicates != was.Duplicates || c.Replicas != was.Replicas {
+	} else if idle || reader != submitted || c.MaxBytes != was.MaxBytes || c.MaxAge != was.MaxAge || c.Duplicates != was.Duplicates || c.Replicas != was.Replicas {
 		_, err = t.js.UpdateStream(ctx, c)
 	}
 	if natscluster.NoRoom(err) {

@@ -51,6 +51,11 @@ func (t *term) prepare(ctx context.Context, s *core.Submission) error {
 	if s.Request.Resume {
 		return unavailable(t.stampLog(ctx, s.Instance))
 	}
+	if t.cfg.Unsynced {
+		return cluster.CodeBadRequest.Errorf("a power cut would lose what the NATS servers have acknowledged: " +
+			`set "sync_interval: always" in each server's configuration, restart them, and start nimbus with ` +
+			"--durability power; or accept that loss with --durability process")
+	}
 	if t.full() { // the record would be refused, and each try would leave a log behind
 		return unavailable(errors.New(t.fullStore(ctx, t.js)))
 	}

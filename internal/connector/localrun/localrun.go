@@ -20,20 +20,23 @@ type Run struct {
 	Conn           *nats.Conn // nil in the replay of a copied log
 	Prefix, Domain string
 	Temporary      bool // the server's store is removed when the run ends
+	Unkept         bool // the task log is removed then, wherever it is
 	Replay         bool // sources read again, and change nothing
 	Restored       bool // the state is from a restore, and may not know what a source has made since
 	// Notice tells the user something, by an event and in the log. It is nil in a replay and in a worker.
 	Notice func(level slog.Level, source, text string)
-	// Acknowledged notes that a stream on Conn has stored a message. It is nil unless the run keeps that
-	// store, and syncs each message.
-	Acknowledged func(stream string, seq uint64)
+	// Syncer returns a function that waits until a stream on Conn has its messages on the disk, up to a sequence
+	// number. It is nil unless the run syncs that store itself.
+	Syncer func(stream string) func(ctx context.Context, upTo uint64) error
 	// Journal returns a journal of the job, with those limits that are not 0. It is nil outside of a worker.
 	Journal func(context.Context, jetstream.StreamConfig) (*Journal, error)
 
 	mu       sync.Mutex
 	services map[string]Service
-	draining bool
 }
+
+// ReadKey is set in the metadata of a webhook's journal once a job has read from it.
+const ReadKey = "askback.read"
 
 // A Journal is a stream that a cluster keeps for a source, with a connection that reaches it alone.
 type Journal struct {
@@ -45,8 +48,6 @@ type Journal struct {
 
 // A Service is a part of a source that outlives the incarnations of its task, such as a listener.
 type Service interface {
-	// Drain returns when the sources may stop.
-	Drain(ctx context.Context) error
 	// Close is called when the tasks have ended, and before the connection is closed.
 	Close()
 }
@@ -64,23 +65,6 @@ func (r *Run) Service(name string, begin func() Service) Service {
 	return r.services[name]
 }
 
-// Draining reports whether Drain has been called. It does not wait for a service that comes later.
-func (r *Run) Draining() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.draining
-}
-
-// Drain drains the services.
-func (r *Run) Drain(ctx context.Context) error {
-	for _, s := range r.ending() {
-		if err := s.Drain(ctx); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // Close closes the services.
 func (r *Run) Close() {
 	for _, s := range r.ending() {
@@ -91,7 +75,6 @@ func (r *Run) Close() {
 func (r *Run) ending() []Service {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.draining = true
 	return slices.Collect(maps.Values(r.services))
 }
 

@@ -16,8 +16,6 @@ import (
 
 // Options of a Keeper.
 type Options struct {
-	// Always is set if the server syncs each message before it acknowledges it.
-	Always bool
 	// Accept is called if the store is damaged. Its error refuses the store, which then stays as it is.
 	// Default: Findings.Err.
 	Accept func(Findings) error
@@ -94,7 +92,7 @@ func (k *Keeper) Open(dir string) error {
 			return fmt.Errorf("repair the store %s: %w", dir, err)
 		}
 	}
-	k.dir, k.record, k.written = dir, record{Always: k.opt.Always}, nil
+	k.dir, k.record, k.written = dir, record{}, nil
 	err = k.update()
 	if err != nil && len(found.Damages) > 0 { // the old inventory would show the damage again
 		return fmt.Errorf("repair the store %s: %w", dir, err)
@@ -170,7 +168,7 @@ func (k *Keeper) update() error {
 	if err != nil {
 		return err
 	}
-	next := record{Always: k.opt.Always, Streams: map[string]*listed{}}
+	next := record{Streams: map[string]*listed{}}
 	for _, name := range names {
 		l, err := k.list(folderOf(k.dir, name), k.record.Streams[name])
 		if unlessMissing(err) != nil {

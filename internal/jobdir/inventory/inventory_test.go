@@ -26,9 +26,9 @@ type store struct {
 	log folder
 }
 
-func newStore(t *testing.T, always bool) *store {
+func newStore(t *testing.T) *store {
 	dir := t.TempDir()
-	return &store{T: t, dir: dir, opt: Options{Always: always}, log: folderOf(dir, "askback-job")}
+	return &store{T: t, dir: dir, log: folderOf(dir, "askback-job")}
 }
 
 // serve calls use while a server runs. Without a keeper the inventory gets out of date, as before a kill.
@@ -123,8 +123,10 @@ func TestTornTailIsNoDamage(t *testing.T) {
 		"zeros at the end of what is listed":   {false, zero("second"), ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newStore(t, c.always)
-			s.record(New(s.opt), "first", "second")
+			s, keeper := newStore(t), New(Options{})
+			s.record(keeper, "first", "second")
+			keeper.record.Always = c.always
+			must.Do(t, keeper.write(keeper.record))
 			s.record(nil, "third", "fourth")
 			s.edit(s.log.block(1), c.change)
 			if c.want == "" {
@@ -137,14 +139,14 @@ func TestTornTailIsNoDamage(t *testing.T) {
 }
 
 func TestStoreWithoutInventory(t *testing.T) {
-	s := newStore(t, false)
+	s := newStore(t)
 	s.record(nil, "first", "second")
 	s.edit(s.log.block(1), flip("first"))
 	s.refuses("1.blk cannot be read")
 }
 
 func TestPurgedBlocksAreNotMissed(t *testing.T) {
-	s := newStore(t, true)
+	s := newStore(t)
 	s.snapshot(New(s.opt), 3)
 	listed := must.Get(s.log.blocks())
 	s.snapshot(nil, 5)
@@ -155,7 +157,7 @@ func TestPurgedBlocksAreNotMissed(t *testing.T) {
 }
 
 func TestMissingBlockThatARestoreNeeds(t *testing.T) {
-	s := newStore(t, true)
+	s := newStore(t)
 	s.snapshot(New(s.opt), 4) // the last one begins in the block before the last
 	blocks := must.Get(s.log.blocks())
 	must.Do(t, os.Remove(s.log.block(blocks[len(blocks)-2])))
@@ -163,14 +165,14 @@ func TestMissingBlockThatARestoreNeeds(t *testing.T) {
 }
 
 func TestMissingFolderOfALog(t *testing.T) {
-	s := newStore(t, true)
+	s := newStore(t)
 	s.record(New(s.opt), "first")
 	must.Do(t, os.RemoveAll(string(s.log)))
 	s.refuses("meta.inf is missing")
 }
 
 func TestSettingsAreMendedFromTheCopy(t *testing.T) {
-	s := newStore(t, true)
+	s := newStore(t)
 	s.record(New(s.opt), "first")
 	want := must.Get(os.ReadFile(s.log.settings()))
 	for _, damage := range []func(){
@@ -188,7 +190,7 @@ func TestSettingsAreMendedFromTheCopy(t *testing.T) {
 }
 
 func TestAcceptedDamageMarksTheLog(t *testing.T) {
-	s := newStore(t, true)
+	s := newStore(t)
 	s.record(New(s.opt), "first", "second")
 	s.edit(s.log.block(1), flip("first"))
 	damaged := must.Get(os.ReadFile(s.log.block(1)))
@@ -220,7 +222,7 @@ func TestSalvagedJournalHasMarksInItsHoles(t *testing.T) {
 		"a cut at the beginning": {cutAt("first"), "none none none fourth"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newStore(t, true)
+			s := newStore(t)
 			config := jetstream.StreamConfig{Name: "in", Subjects: []string{"journal.in.>"}, Description: "Askback: journal"}
 			publish := func(keeper *Keeper, texts ...string) {
 				s.serve(keeper, func(nc *nats.Conn, _ *natslog.Log) {

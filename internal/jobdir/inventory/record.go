@@ -15,7 +15,7 @@ import (
 
 // A record is the content of the inventory's file: one line with the checksum, and then this as JSON.
 type record struct {
-	// Always is set if the server synced each message before it acknowledged it.
+	// Always is set if the server synced each message before it acknowledged it. Releases up to 0.4 write it.
 	Always  bool               `json:"always,omitempty"`
 	Streams map[string]*listed `json:"streams"`
 }

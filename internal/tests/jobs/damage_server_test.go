@@ -30,7 +30,7 @@ func serve(t *testing.T, dir string) (option askback.Option, stop func()) {
 }
 
 // A log on the user's server is damaged between two runs. The second is exact, or is refused with a remedy that works.
-// Only what a power cut may have done is a warning.
+// Only under durability process is what a power cut may have done a warning.
 func TestDamageOnOwnServer(t *testing.T) {
 	const first, second = 200, 300
 	firstLength := func(b []byte) []byte { b[3] ^= 64; return b }
@@ -84,4 +84,26 @@ func TestDamageOnOwnServer(t *testing.T) {
 			}
 		})
 	}
+}
+
+// By default a job does not go on from a log that has lost what its server had acknowledged.
+func TestShortenedLogOnOwnServer(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	on, stop := serve(t, dir)
+	must.Do(t, (&damagedJob{upTo: 200}).run(t.Context(), on, askback.WithKeep()))
+	stop()
+	block := filepath.Join(dir, "jetstream/$G/streams/askback-sums/msgs/1.blk")
+	must.Do(t, os.Truncate(block, must.Get(os.Stat(block)).Size()*9/10))
+
+	on, _ = serve(t, dir)
+	next := &damagedJob{upTo: 300}
+	for range 2 {
+		err := next.run(t.Context(), on, askback.WithKeep())
+		if !errors.Is(err, askback.ErrLogDamaged) || !strings.Contains(err.Error(), "sync_interval: always") {
+			t.Fatal(err)
+		}
+	}
+	must.Do(t, next.run(t.Context(), on, askback.WithKeep(), askback.WithDurability(askback.Process)))
+	must.Do(t, next.exact(200, 0))
 }

@@ -292,9 +292,6 @@ func (t *tracker) unmounted(file *Evidence) error {
 	return nil
 }
 
-// Drain implements localrun.Service.
-func (*tracker) Drain(context.Context) error { return nil }
-
 // Close implements localrun.Service.
 func (t *tracker) Close() {
 	t.surveying.Lock()

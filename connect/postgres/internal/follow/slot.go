@@ -220,8 +220,6 @@ type dropper struct {
 	task reading.Task
 }
 
-func (dropper) Drain(context.Context) error { return nil }
-
 func (d dropper) Close() {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()

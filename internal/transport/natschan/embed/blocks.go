@@ -29,13 +29,15 @@ const (
 	calmLooks   = 8 // without a block to evict, after which it waits for a client, or for checkEvery
 )
 
+func isKnownServer() bool { return strings.HasPrefix(server.VERSION, knownServer) }
+
 // evict drops the blocks from memory that were used least recently, until ctx ends.
 func (s *Server) evict(ctx context.Context) {
 	evicted := make(chan struct{})
 	var collector sync.WaitGroup
 	defer collector.Wait()
 	collector.Go(func() { collect(ctx, evicted) })
-	for strings.HasPrefix(server.VERSION, knownServer) {
+	for isKnownServer() {
 		select {
 		case <-ctx.Done():
 			return
@@ -70,12 +72,16 @@ func (c watchedConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-func storesOf(of *Server) (stores []reflect.Value) {
+// accountOf returns the server's record of the account that has all streams.
+func accountOf(of *Server) (account reflect.Value) {
 	n, _ := running(of)
-	var account reflect.Value
-	var streams []any
 	locked(reflect.ValueOf(n.GlobalAccount()), "js", reflect.Pointer, func(js reflect.Value) { account = reflect.ValueOf(js.Interface()) })
-	locked(account, "streams", reflect.Map, func(all reflect.Value) {
+	return account
+}
+
+func storesOf(of *Server) (stores []reflect.Value) {
+	var streams []any
+	locked(accountOf(of), "streams", reflect.Map, func(all reflect.Value) {
 		for _, stream := range all.Seq2() {
 			streams = append(streams, stream.Interface())
 		}

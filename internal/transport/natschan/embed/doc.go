@@ -9,7 +9,8 @@
 //
 // # Nouns
 //
-// A Server is the running server. Options are the place of its store and whether it listens.
+// A Server is the running server. Options are the place of its store and whether it listens. A Syncer puts the
+// messages of one stream on the disk on request.
 //
 // # Caller's duties
 //
@@ -35,5 +36,5 @@
 // that, the server keeps all that it has written or read in the last ten seconds.
 //
 // A store on disk survives any crash of the process. A power cut loses writes that were not synced yet: up to SyncInterval
-// (2 minutes unless set), none with SyncAlways.
+// (2 minutes unless set), none with SyncAlways, and none for which a Syncer has returned.
 package embed

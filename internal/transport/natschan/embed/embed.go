@@ -11,11 +11,13 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
+	"github.com/askback/askback/internal/base/dirsync"
 	"github.com/askback/askback/internal/base/filelock"
 	"github.com/askback/askback/internal/stored"
 )
@@ -37,6 +39,8 @@ type Options struct {
 	// SyncAlways makes JetStream sync to the disk before it acknowledges: no acknowledged write is lost in a power cut, at
 	// some 0.3-0.5 ms a publish.
 	SyncAlways bool
+	// SyncOnRequest prepares the server for Syncers.
+	SyncOnRequest bool
 	// SyncInterval is how often the store is synced otherwise; 0 is the server's default of 2 minutes.
 	SyncInterval time.Duration
 	// MaxPayload is the length of the longest message in bytes; 0 is the server's default of 1 MiB.
@@ -75,6 +79,8 @@ type Server struct {
 	nats any
 	said *silence // its logger
 
+	diskFailure atomic.Pointer[error] // see ErrDisk
+
 	endKeeper context.CancelFunc
 	keeper    sync.WaitGroup
 	used      chan struct{} // see watchedConn
@@ -96,6 +102,7 @@ func Start(opts Options) (*Server, error) {
 	if s.temp {
 		s.opts.Inventory = nil
 	} else {
+		_ = dirsync.Sync(filepath.Dir(filepath.Clean(s.dir))) // one that this user may not read is seldom a new one
 		err = s.prepareDir()
 	}
 	if err == nil {
@@ -241,7 +248,7 @@ func (s *Server) run() error {
 		NoLog:             true,
 		JetStream:         true,
 		StoreDir:          s.dir,
-		SyncAlways:        opts.SyncAlways,
+		SyncAlways:        opts.SyncAlways || opts.SyncOnRequest && !isKnownServer(),
 		SyncInterval:      opts.SyncInterval,
 		MaxPayload:        int32(opts.MaxPayload),
 		JetStreamMaxStore: cmp.Or(opts.StoreLimit, unlimited),
@@ -272,6 +279,13 @@ func (s *Server) run() error {
 		return fmt.Errorf("%w: %s", ErrStart, fatal)
 	case !n.ReadyForConnections(startTimeout):
 		return fmt.Errorf("%w within %v: %s", ErrStart, startTimeout, said.last())
+	}
+	if opts.SyncOnRequest && isKnownServer() {
+		for _, store := range storesOf(s) {
+			if store.IsValid() {
+				syncReplacedFiles(store.Interface())
+			}
+		}
 	}
 	return nil
 }

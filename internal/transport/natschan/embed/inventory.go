@@ -36,7 +36,7 @@ func (s *Server) prepareDir() error {
 // keepInventory updates the inventory as often as the store is synced, and twice a second at most.
 func (s *Server) keepInventory(ctx context.Context) {
 	every := max(checkEvery, cmp.Or(s.opts.SyncInterval, defaultSync))
-	if s.opts.SyncAlways {
+	if s.opts.SyncAlways || s.opts.SyncOnRequest {
 		every = checkEvery
 	}
 	for s.opts.Inventory != nil && retry.Sleep(ctx, every) == nil {

@@ -1,0 +1,86 @@
+package local
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/checkpoint"
+	"github.com/askback/askback/internal/checkpoint/natslog"
+	"github.com/askback/askback/internal/jobdir/inventory"
+	"github.com/askback/askback/internal/transport/natschan/embed"
+)
+
+// A run syncs the store of its own server before anything is acknowledged outside. It can neither sync a user's server
+// nor ask whether that syncs each write. Unless the user says so, it purges the log and releases input as if it did not.
+
+// syncInterval is how often the embedded server syncs its store unasked. It bounds what the log keeps for the case of
+// a power cut.
+const syncInterval = 5 * time.Second
+
+// logSyncPause lies between two syncs of the log. A busy sink would otherwise ask for thousands in a second.
+const logSyncPause = 2 * time.Millisecond
+
+// syncsOnRequest reports whether the run syncs its store before it acts outside.
+func (c *Config) syncsOnRequest() bool { return c.Dir != "" && c.Durability != process }
+
+// durability returns what the run's log is known to survive.
+func (c *Config) durability() string {
+	if c.syncsOnRequest() || c.Durability == power {
+		return power
+	}
+	return process
+}
+
+// setDurability tells a log how its entries get on the disk.
+func (r *run) setDurability(opt *natslog.Options) {
+	if r.server == nil {
+		opt.Durability = natslog.Durability(r.opt.durability())
+		opt.RefuseShortened = r.opt.Durability != process
+		return
+	}
+	opt.SyncInterval, opt.OnMetadata = syncInterval, r.server.UpdateInventory
+	if !r.opt.syncsOnRequest() {
+		return
+	}
+	r.logSyncer = r.server.Syncer(natslog.StreamName(opt.Prefix, opt.Topology), logSyncPause, nil)
+	opt.OnDisk, opt.BeforeMetadata = r.logSyncer.Last, r.server.Sync
+}
+
+// syncLog implements executor.Options.Sync.
+func (r *run) syncLog(ctx context.Context, upTo checkpoint.Pos) error {
+	if r.logSyncer == nil {
+		return nil
+	}
+	return ofTask(r.logSyncer.Sync(ctx, uint64(upTo)))
+}
+
+// journalSyncer implements localrun.Run.Syncer.
+func (r *run) journalSyncer(stream string) func(context.Context, uint64) error {
+	syncer := r.server.Syncer(stream, 0, func(last uint64) { inventory.Acknowledge(r.opt.Dir, stream, last) })
+	return func(ctx context.Context, upTo uint64) error { return ofTask(syncer.Sync(ctx, upTo)) }
+}
+
+// ofTask returns the error of a sync as that of a task. A lack of file descriptors or of a permission may pass.
+func ofTask(err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, embed.ErrDisk):
+		return bolt.Permanent(err)
+	}
+	return bolt.Outage(err)
+}
+
+// sync puts all that the server has acknowledged on its disk, and reports whether it can.
+func (r *run) sync() (synced bool, err error) {
+	if !r.keeps() {
+		return true, nil
+	}
+	if r.server == nil {
+		return r.opt.Durability == power, nil
+	}
+	err = r.server.Sync()
+	return err == nil, err
+}
