@@ -11,6 +11,12 @@ import (
 func mustCatch(t *testing.T, bug Bug, within uint64, choose func(seed uint64) Scenario) {
 	t.Helper()
 	nightly.Search(t)
+	catches(t, bug, within, choose)
+}
+
+// catches is mustCatch for a bug that is found so soon that each run of the tests can look for it.
+func catches(t *testing.T, bug Bug, within uint64, choose func(seed uint64) Scenario) {
+	t.Helper()
 	for seed := uint64(1); seed <= within; seed++ {
 		s := choose(seed)
 		with := s

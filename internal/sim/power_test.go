@@ -48,6 +48,6 @@ func (s Scenario) refusable() bool { return must(ShapeNamed(s.Shape)).secret }
 
 func TestPowerBugs(t *testing.T) {
 	for _, bug := range PowerBugs {
-		t.Run(string(bug), func(t *testing.T) { mustCatch(t, bug, 200, cutOf) })
+		t.Run(string(bug), func(t *testing.T) { catches(t, bug, 200, cutOf) })
 	}
 }

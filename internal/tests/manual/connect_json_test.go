@@ -79,7 +79,7 @@ func TestJSONWrappersInAllSources(t *testing.T) {
 				}
 				return false
 			})
-			_, err := askback.Run(ctx, top, askback.OnEvent(func(e askback.Event) {
+			_, err := askback.Run(ctx, top, askback.WithDir(t.TempDir()), askback.OnEvent(func(e askback.Event) {
 				if _, rest, listens := strings.Cut(e.String(), "listens on "); listens {
 					go func() { // the run may end before it answers
 						if r, err := http.Post("http://"+strings.Fields(rest)[0], "application/json", strings.NewReader(strings.Repeat(record+"\n", 3))); err == nil {
