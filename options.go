@@ -80,7 +80,8 @@ func WithPrefix(prefix string) Option { return func(c *config) { c.run.Prefix = 
 func WithStrategy(s strategy.Strategy) Option { return func(c *config) { c.run.Strategy = s } }
 
 // WithDurability sets what the log survives. By default a run with WithDir has Power: it syncs its store before it
-// writes, releases, answers or shows anything outside. Process leaves these syncs out.
+// writes, releases, answers or shows anything outside. Process leaves these syncs out. The log keeps its last ten
+// seconds for Replay, and sources their input; with Power given by name both are deleted without that delay.
 //
 // With WithServer the log survives a power cut if that server has "sync_interval: always" in its jetstream block,
 // which a client cannot find out. Power states that it has, so that the run purges its log and releases its input

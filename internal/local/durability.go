@@ -45,7 +45,10 @@ func (r *run) setDurability(opt *natslog.Options) {
 		return
 	}
 	r.logSyncer = r.server.Syncer(natslog.StreamName(opt.Prefix, opt.Topology), logSyncPause, nil)
-	opt.OnDisk, opt.BeforeMetadata = r.logSyncer.Last, r.server.Sync
+	opt.BeforeMetadata = r.server.Sync
+	if r.opt.Durability == power { // by default the log keeps its last seconds, which a debugger can replay
+		opt.OnDisk = r.logSyncer.Last
+	}
 }
 
 // syncLog implements executor.Options.Sync.

@@ -46,7 +46,7 @@ func TestWebhook(t *testing.T) {
 	if c := p.journal(); c.Replicas != 3 || c.MaxBytes < 16<<20 {
 		t.Errorf("the journal has %d replicas and %d bytes", c.Replicas, c.MaxBytes)
 	}
-	p.answers("200", "--head")
+	p.answers("200", "--head", "--request-target", "/healthz")
 
 	for range 3 {
 		p.answers("401", "-H", "Authorization: Bearer wrong", "-d", "1")

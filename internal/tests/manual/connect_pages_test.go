@@ -132,7 +132,7 @@ func TestConnectJournal(t *testing.T) {
 	if _, err := exec.LookPath("curl"); err != nil {
 		suite.Lacks(t, "there is no curl on this machine: install Debian's package curl")
 	}
-	s := newConnectSite(t, "journal")
+	s := newConnectSite(t, "http")
 	nc, _ := s.nats()
 	addr := natstest.FreeAddress(t)
 	s.env = append(s.env, "ADDR="+addr)
@@ -146,14 +146,14 @@ func TestConnectJournal(t *testing.T) {
 	}
 
 	stop := receive()
-	s.run(s.blocks["sh"][0], 0, `{"lines":2,"seq":1}`)
+	s.run(s.script("batch-1"), 0, `{"lines":2,"seq":1}`)
 	stop(os.Kill)
 	s.until("the server has noticed the kill", func() bool {
 		_, err := nc.Request("clicks.app", nil, 100*time.Millisecond)
 		return err == nats.ErrNoResponders
 	})
 	stop = receive()
-	s.run(s.blocks["sh"][0], 0, `{"lines":2,"seq":1,"duplicate":true}`)
+	s.run(s.script("batch-1"), 0, `{"lines":2,"seq":1,"duplicate":true}`)
 	if reply := must.Get(nc.Request("clicks.app", []byte("tap"), time.Minute)); string(reply.Data) != "+OK" {
 		t.Errorf("the reply is %q", reply.Data)
 	}

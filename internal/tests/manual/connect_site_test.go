@@ -40,6 +40,17 @@ func connectPage(t *testing.T, name string) string {
 	return read(t, filepath.Join(root, "docs", "connect", name+".md"))
 }
 
+// script returns the first shell block of the page that has a text.
+func (s *connectSite) script(with string) string {
+	for _, block := range s.blocks["sh"] {
+		if strings.Contains(block, with) {
+			return block
+		}
+	}
+	s.t.Fatalf("the page has no script with %q", with)
+	return ""
+}
+
 func (s *connectSite) write(name, text string) {
 	path := filepath.Join(s.dir, name)
 	must.Do(s.t, os.MkdirAll(filepath.Dir(path), 0o777))

@@ -40,10 +40,10 @@ func TestConnectWebhook(t *testing.T) {
 	if _, err := exec.LookPath("curl"); err != nil {
 		suite.Lacks(t, "there is no curl on this machine: install Debian's package curl")
 	}
-	s, addr := newConnectSite(t, "webhook"), natstest.FreeAddress(t)
+	s, addr := newConnectSite(t, "http"), natstest.FreeAddress(t)
 	s.env = append(s.env, "ADDR="+addr)
 	start := func() func(os.Signal) (int, string) {
-		stop := s.start(s.blocks["sh"][0])
+		stop := s.start(s.script("./hooks"))
 		s.until("the source listens", func() bool {
 			c, err := net.Dial("tcp", addr)
 			return err == nil && c.Close() == nil
@@ -51,10 +51,10 @@ func TestConnectWebhook(t *testing.T) {
 		return stop
 	}
 	stop := start()
-	s.run(s.blocks["sh"][1], 0, `{"lines":2,"seq":1}`)
+	s.run(s.script("opened"), 0, `{"lines":2,"seq":1}`)
 	stop(os.Kill)
 	start()
-	s.run(s.blocks["sh"][1], 0, `{"lines":2,"seq":1,"duplicate":true}`)
+	s.run(s.script("opened"), 0, `{"lines":2,"seq":1,"duplicate":true}`)
 	s.until("each value is written once", func() bool {
 		return s.cat("events.????????") == `{"Action":"opened"}`+"\n" && strings.Count(s.cat("rejected.????????"), "request 1, value 2") > 0
 	})
