@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/executor"
@@ -55,6 +56,7 @@ var (
 
 // classify adds the error above that err is, if there is one.
 func classify(err error) error {
+	err = failure.Redact(err)
 	switch {
 	case err == nil, errors.Is(err, ErrNewerFormat):
 		return err

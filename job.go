@@ -7,6 +7,7 @@ import (
 	"iter"
 	"net/http"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/askback/askback/internal/inspect"
@@ -106,7 +107,11 @@ func entriesOf(ctx context.Context, from inspect.Source, step string, keys []str
 //
 // Give it to a run by WithHealth, and to a server of your own as the handler of /readyz. Its methods Metrics and Page return the
 // handlers of /metrics and of the page in the browser. The zero value is ready for use. Its methods may be called from any goroutine.
-type Health struct{ run local.Handle }
+type Health struct {
+	run     local.Handle
+	keyOnce sync.Once
+	key     string // see PageKey
+}
 
 // WithHealth has h answer for the run.
 func WithHealth(h *Health) Option {
@@ -171,5 +176,5 @@ func (h *Health) Metrics() http.Handler { return h.run.Metrics() }
 // Page returns a handler that shows the run in a browser: a live graph of its operators, each recovery with the tuples it asked for,
 // event time, and the state of its steps, also as a savepoint. It is the handler of the path / and of all below it.
 // For another path, wrap it in http.StripPrefix. It answers only requests that come to an address of loopback
-// under a name of loopback, since it asks for no credentials; see PageFor.
-func (h *Health) Page() http.Handler { return web.New(&h.run) }
+// under a name of loopback, and whose path begins with PageKey. For authentication of your own, see PageFor.
+func (h *Health) Page() http.Handler { return web.Keyed(h.PageKey(), web.New(&h.run)) }

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/local"
 	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/task"
@@ -144,7 +145,7 @@ func WithMaxRecord(bytes int) Option { return func(c *config) { c.run.MaxRecord 
 func WithLogger(l *slog.Logger) Option {
 	return func(c *config) {
 		if l != nil {
-			c.run.Log, c.run.GivenLog = l, l
+			c.run.Log, c.run.GivenLog = failure.Redacting(l), l
 		}
 	}
 }

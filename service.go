@@ -1,6 +1,7 @@
 package askback
 
 import (
+	"crypto/rand"
 	"net/http"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -15,11 +16,22 @@ import (
 // from one log. To Prometheus it is an unchecked collector, which cannot be unregistered.
 func (h *Health) Collector() prometheus.Collector { return h.run.Collector() }
 
+// PageKey returns the random key that keeps other users of the machine out of Page. It is the first part of the path:
+// a Page that is served below /debug/orders is at "/debug/orders/" + h.PageKey() + "/". Whoever has it can read all
+// state, so show it only to those who may.
+func (h *Health) PageKey() string {
+	h.keyOnce.Do(func() { h.key = rand.Text() })
+	return h.key
+}
+
 // PageFor is Page for a server with its own authentication. It answers each request for which allow returns true, from
-// any address, and others with status 403. A nil allow keeps the rule of Page.
+// any address and without a key, and others with status 403. A nil allow keeps the rule of Page.
 //
 // Whoever is allowed can read all state and whole errors, and download a savepoint. Requests that another site makes a
 // browser send are still refused.
 func (h *Health) PageFor(allow func(*http.Request) bool) http.Handler {
+	if allow == nil {
+		return h.Page()
+	}
 	return web.NewGuarded(&h.run, allow)
 }

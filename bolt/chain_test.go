@@ -12,6 +12,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/bolt/bolttest"
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/state"
 	"github.com/askback/askback/tuple"
@@ -357,7 +358,7 @@ func TestChainErrors(t *testing.T) {
 				in = bolttest.MustTuple("word", c.line)
 			}
 			err := b.Execute(context.Background(), in, out)
-			if err == nil || !strings.Contains(err.Error(), c.says) || bolt.IsPermanent(err) != c.permanent {
+			if err == nil || !strings.Contains(failure.Reveal(err).Error(), c.says) || bolt.IsPermanent(err) != c.permanent {
 				t.Errorf("%v\npermanent: %v, want %q, %v", err, bolt.IsPermanent(err), c.says, c.permanent)
 			}
 			var named *bolt.TupleError

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/base/stack"
 	"github.com/askback/askback/internal/base/withhold"
 	"github.com/askback/askback/msgid"
@@ -26,31 +27,42 @@ type TupleError struct {
 	Skip string
 }
 
-// Error names operator, task, message id, tuple and cause, as far as they are known: an operator that begins the error leaves
-// operator, task and id to the runtime.
+// Error names operator, task, message id, Skip and cause, as far as they are known: an operator that begins the error
+// leaves operator, task and id to the runtime. It quotes no values of the tuple, since errors end up in logs.
 func (e *TupleError) Error() string {
+	tuple := withhold.NoValues + ")"
+	if e.Skip != "" {
+		tuple = withhold.NoValues + "; --skip " + e.Skip + ")"
+	}
+	return e.text(tuple, failure.Redact(e.Err))
+}
+
+// Verbose is Error with the values of the tuple, also those that a decoder has quoted in the cause.
+func (e *TupleError) Verbose() string { return e.text(e.Tuple, failure.Reveal(e.Err)) }
+
+func (e *TupleError) text(tuple string, cause error) string {
 	what := "could not go on"
 	if e.Tuple != "" {
 		what = withhold.AtTuple
 		if e.ID != (msgid.ID{}) {
 			what += " " + e.ID.String()
 		}
-		what += " " + e.Tuple
+		what += " " + tuple
 	}
 	if e.Position != "" {
 		what += ", near " + e.Position + " of the source"
 	}
 	if e.Alias.Operator == "" {
 		if e.Step == "" {
-			return fmt.Sprintf("%s: %v", what, e.Err)
+			return fmt.Sprintf("%s: %v", what, cause)
 		}
-		return fmt.Sprintf("step %q %s: %v", e.Step, what, e.Err)
+		return fmt.Sprintf("step %q %s: %v", e.Step, what, cause)
 	}
 	step := ""
 	if e.Step != "" {
 		step = fmt.Sprintf(", step %q", e.Step)
 	}
-	return fmt.Sprintf("operator %q%s, task %v %s: %v", e.Alias.Operator, step, e.Alias, what, e.Err)
+	return fmt.Sprintf("operator %q%s, task %v %s: %v", e.Alias.Operator, step, e.Alias, what, cause)
 }
 
 // Unwrap returns the cause.

@@ -4,7 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"strings"
+
+	"golang.org/x/term"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/base/failure"
@@ -59,7 +62,11 @@ const (
 
 // complain prints the error that ends the program, with its remedy last. If the error is longer than
 // a termination message, as with a stack, a summary follows it.
+// Only a terminal gets the values of records.
 func (p *Program) complain(complaints io.Writer, err error) {
+	if onTerminal(complaints) {
+		err = failure.Reveal(err)
+	}
 	text := strings.TrimRight(failure.Text(err), "\n")
 	remedy := failure.RemedyOf(err)
 	whole := p.prefixed(text, remedy)
@@ -100,6 +107,12 @@ func (p *Program) prefixed(texts ...string) string {
 		}
 	}
 	return all.String()
+}
+
+// onTerminal reports whether output goes to a person, rather than to a log.
+func onTerminal(w io.Writer) bool {
+	f, ok := w.(*os.File)
+	return ok && term.IsTerminal(int(f.Fd()))
 }
 
 // printable returns a text that may quote the input or a library as one line, without control codes and passwords.

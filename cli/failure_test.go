@@ -111,7 +111,7 @@ func TestStayUp(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			probes, page := freeAddress(), freeAddress()
+			probes, page, key := freeAddress(), freeAddress(), uiKey(t)
 			ctx, interrupt := context.WithCancel(t.Context())
 			defer interrupt()
 			exit, dir := make(chan int, 1), t.TempDir()
@@ -120,9 +120,9 @@ func TestStayUp(t *testing.T) {
 				args := []string{"--dir", dir, "--probes", probes, "--http", page, "--stay-up", "1h"}
 				exit <- p.main(ctx, args, io.Discard, io.Discard)
 			}()
-			awaitAnswer(t, page+"/topology/shop?tab=events", 200, "failed: ")
+			awaitAnswer(t, page+key+"/topology/shop?tab=events", 200, "failed: ")
 			for _, tab := range []string{"", "recoveries", "time", "workers"} {
-				awaitAnswer(t, page+"/topology/shop?tab="+tab, 200, c.cause)
+				awaitAnswer(t, page+key+"/topology/shop?tab="+tab, 200, c.cause)
 			}
 			awaitAnswer(t, probes+"/livez", 200, "ok")
 			awaitAnswer(t, probes+"/readyz", 503, `{"ready":false}`)

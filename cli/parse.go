@@ -12,6 +12,7 @@ import (
 	"github.com/askback/askback"
 	"github.com/askback/askback/faults"
 	"github.com/askback/askback/internal/base/sizes"
+	"github.com/askback/askback/internal/web"
 	"github.com/askback/askback/strategy"
 )
 
@@ -67,7 +68,8 @@ func (l *line) ours(own *flag.FlagSet) *flag.FlagSet {
 	f.Func("env", "set an environment variable, `NAME=VALUE`, or pass on NAME as it is here; also in workers, and repeatable; what main reads before cli.Main does not see it", l.env.set)
 	f.Func("secret-file", "a secret, `NAME=PATH`, which the program gets by askback.Secret(NAME); repeatable. In a cluster it is a flag of submit", l.secrets.set)
 	f.Func("secret-env", "set the environment variable `NAME` to the secret of that name; also in workers, and repeatable", l.secretEnv.set)
-	f.StringVar(&l.http, "http", "", "`address` on loopback, such as 127.0.0.1:8080, that shows the run in a browser, and answers /readyz with its problems, /metrics for Prometheus, and /livez")
+	f.StringVar(&l.http, "http", "", "`address` on loopback, such as 127.0.0.1:8080, that shows the run in a browser, "+
+		"at a URL with a key that is printed (or set by "+web.KeyVariable+"); /readyz, /metrics and /livez need no key")
 	f.StringVar(&l.replay, "replay", "", "execute one `task` again, such as count.1, as it was in the run whose log is in --dir: for a debugger")
 	f.StringVar(&l.taskLog, "task-log", "", "with --replay, a `file` that \"askback replay\" has written, instead of --dir: for a topology of a cluster")
 	f.BoolVar(&l.json, "json", false, "end with one line of JSON; progress goes to standard error")

@@ -7,14 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"golang.org/x/term"
 
 	"github.com/askback/askback"
 	"github.com/askback/askback/internal/base/capacity"
@@ -47,7 +44,7 @@ func (p *Program) run(ctx context.Context, l *line, out, complaints io.Writer) e
 	}
 	var watched askback.Option
 	if l.http != "" {
-		health, err := serveHealth(l.http, serving)
+		health, err := serveHealth(l.http, serving, complaints)
 		if err != nil {
 			return err
 		}
@@ -231,7 +228,11 @@ func (s *story) warn(format string, args ...any) {
 }
 
 func (s *story) print(to io.Writer, what, format string, args ...any) {
-	s.write(to, what, printable(fmt.Sprintf(format, args...)))
+	text := fmt.Sprintf(format, args...)
+	if !onTerminal(to) {
+		text = withhold.Values(text)
+	}
+	s.write(to, what, printable(text))
 }
 
 // table prints a text of several lines, whose author has escaped the line breaks in its cells.
@@ -275,7 +276,7 @@ func (s *story) stopping(ctx context.Context, drains bool, ended <-chan struct{}
 func (s *story) progress(p askback.Progress) {
 	s.resumed(p)
 	s.problems(p)
-	if f, ok := s.err.(*os.File); !ok || !term.IsTerminal(int(f.Fd())) {
+	if !onTerminal(s.err) {
 		return
 	}
 	s.mu.Lock()

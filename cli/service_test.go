@@ -87,6 +87,7 @@ func TestProbes(t *testing.T) {
 		stream.Process("new", func() *opener { return &opener{opens} }, stream.On(in, func(*opener, *stream.Context, int64, func(int64)) error { return nil }))
 		return top, nil
 	}}
+	key := uiKey(t)
 	ctx, interrupt := context.WithCancel(t.Context())
 	var out bytes.Buffer
 	var exit int
@@ -110,7 +111,7 @@ func TestProbes(t *testing.T) {
 
 	down.Store(true)
 	await(page, "/readyz", 503, "task call.0 waits for the outside: "+withhold.Note)
-	await(page, "/topology/unique", 200, private) // the page shows state too
+	await(page, key+"/topology/unique", 200, private) // the page shows state too
 	await(probes, "/readyz", 503, `{"ready":false}`)
 	await(probes, "/metrics", 200, `kind="outage"`)
 	for path, want := range map[string]int{"/livez": 200, "/metrics?channels": 200, "/": 404, "/debug/pprof/heap": 404} {

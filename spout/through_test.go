@@ -12,6 +12,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/bolt/bolttest"
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/state"
 	"github.com/askback/askback/tuple"
@@ -222,7 +223,7 @@ func TestThroughErrors(t *testing.T) {
 				s, out := opened(t, f), wordsOut()
 				err := s.Next(context.Background(), out)
 				var named *bolt.TupleError
-				if err == nil || !strings.Contains(err.Error(), c.says) || bolt.IsOutage(err) != (c.name == "outage") ||
+				if err == nil || !strings.Contains(failure.Reveal(err).Error(), c.says) || bolt.IsOutage(err) != (c.name == "outage") ||
 					errors.As(err, &named) == bolt.IsOutage(err) {
 					t.Errorf("%v, want %s", err, c.says)
 				}

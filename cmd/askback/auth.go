@@ -19,7 +19,7 @@ func authCommand() *cobra.Command {
 		Args: cobra.NoArgs, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(authInitCommand(), authAddCommand(), authRenewCommand(), authRotateCommand(),
-		authRevokeCommand(), authSecretsCommand())
+		authRevokeCommand(), authUpgradeCommand(), authSecretsCommand())
 	return cmd
 }
 

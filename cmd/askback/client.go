@@ -138,7 +138,8 @@ func (s *session) section(head []string, rows [][]string) {
 func remedy(err error, waited time.Duration) error {
 	switch {
 	case errors.Is(err, client.ErrDenied) && (errors.Is(err, nats.ErrAuthorization) || errors.Is(err, nats.ErrAuthExpired)):
-		return fmt.Errorf("%w; --creds names a file of yours that \"askback auth init\" has made", err)
+		return fmt.Errorf("%w; --creds names a file of yours that \"askback auth init\" has made; "+
+			"\"askback dev\" and \"askback server\" admit only the user who has started them", err)
 	case errors.Is(err, client.ErrDenied):
 		return fmt.Errorf("%w: use the --creds of a user who has it", err)
 	case errors.As(err, new(*client.UnknownError)) && !errors.Is(err, context.Canceled):

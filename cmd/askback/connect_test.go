@@ -125,7 +125,7 @@ func TestConnectorsOnACluster(t *testing.T) {
 	}
 	out, stop := begin(t, "Ctrl-C ends", "dev", "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0", "--detection", "30s", "--dir", openDir(t))
 	_, home, _ := strings.Cut(out.String(), "in a browser: ")
-	home, _, _ = strings.Cut(home, "\n")
+	home, _, _ = strings.Cut(home, "/\n")
 	u := user{t, []string{"--server", address(t, out)}}
 	submit := func(version string, flags ...string) {
 		user{t, nil}.do(slices.Concat([]string{"submit", program, "--name", "relayed"}, flags, u.args, []string{"--", "relayed", dir, version})...)
@@ -154,7 +154,7 @@ func TestConnectorsOnACluster(t *testing.T) {
 		return slices.ContainsFunc(d.Tasks, func(its view.Task) bool { return its.Lag != nil && *its.Lag == 2*(relayedEnd-100) })
 	})
 	until("the metrics have it", func() bool {
-		lag, _ := metricstest.Get(t, home+"/metrics").Sum("askback_task_source_lag")
+		lag, _ := metricstest.Get(t, home[:strings.LastIndex(home, "/")]+"/metrics").Sum("askback_task_source_lag")
 		return lag == 2*(relayedEnd-100)
 	})
 	until("the page has it", func() bool {

@@ -27,6 +27,7 @@ import (
 	"github.com/askback/askback/internal/cluster/supervisor"
 	"github.com/askback/askback/internal/metrics/probe"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/web"
 )
 
 // A devCluster is a whole cluster in one process; its workers are processes of their own.
@@ -45,9 +46,9 @@ func devCommand() *cobra.Command {
 		Use: "dev", Short: "Run a whole cluster on this machine", GroupID: groupCluster, Args: exactly(0),
 		Long: `Dev runs a NATS server, a nimbus and a supervisor until Ctrl-C, which ends everything, workers too.
 
-It listens on this machine only, without credentials: any user of this machine can have programs run as your workers are
-(as root: askback-worker or nobody). Its store is deleted at the end, unless --dir names a place for it. Then the
-topologies that ran go on with the next "askback dev" on that directory.`,
+It listens on this machine only, and admits only you, by a key in a private file that your commands find. The address
+of its page holds another key. Its store is deleted at the end, unless --dir names a place for it. Then the topologies
+that ran go on with the next "askback dev" on that directory.`,
 		Example: `  askback dev
   askback dev --dir ./cluster --slots 4`,
 		ValidArgsFunction: cobra.NoFileCompletions,
@@ -97,7 +98,7 @@ func (d *devCluster) run(ctx context.Context) (err error) {
 	if err := cmp.Or(stored.CheckDir(d.dir), stored.CheckDir(filepath.Join(d.dir, supervisorDir))); err != nil {
 		return err
 	}
-	server, err := startServer(d.listen, filepath.Join(d.dir, "nats"), storeStory(d.err))
+	server, err := startOwnServer(d.listen, filepath.Join(d.dir, "nats"), storeStory(d.err))
 	if err != nil {
 		return err
 	}
@@ -127,11 +128,15 @@ func (d *devCluster) run(ctx context.Context) (err error) {
 }
 
 // page serves the page of the cluster until close is called. If the usual port is taken it takes another one.
-func (d *devCluster) page(n *nimbus.Nimbus, s *supervisor.Supervisor, c natscluster.Connection) (at string, close func(), err error) {
+func (d *devCluster) page(n *nimbus.Nimbus, s *supervisor.Supervisor, c natscluster.Connection) (url string, close func(), err error) {
 	if d.http == "" {
 		return "", func() {}, nil
 	}
-	answers, end := daemon.Answers(n, c)
+	key, shown, err := web.ChooseKey()
+	if err != nil {
+		return "", nil, err
+	}
+	answers, end := daemon.Answers(n, c, key)
 	answers.Metrics = daemon.DevMetrics(n, s)
 	at, stop, err := probe.Serve(probe.Address{Listen: d.http}, answers)
 	if errors.Is(err, syscall.EADDRINUSE) && !d.httpGiven {
@@ -140,7 +145,7 @@ func (d *devCluster) page(n *nimbus.Nimbus, s *supervisor.Supervisor, c natsclus
 	if err != nil {
 		return "", nil, err
 	}
-	return at, func() { stop(); end() }, nil
+	return "http://" + at + "/" + shown + "/", func() { stop(); end() }, nil
 }
 
 // parts runs nimbus and supervisor, and a goroutine that waits for both.
@@ -202,7 +207,7 @@ func (d *devCluster) welcome(url, page string, topologies int) {
 		where = "\n  export ASKBACK_SERVER=" + url
 	}
 	if page != "" {
-		page = "\nSee it in a browser: http://" + page + "\n"
+		page = "\nSee it in a browser: " + page + "\n"
 	}
 	fmt.Fprintf(d.out, `a cluster is ready: NATS on %s, a nimbus, a supervisor with %s, data in %s
 %s

@@ -62,7 +62,7 @@ func TestEveryPage(t *testing.T) {
 	// The long detection keeps a busy machine from losing workers. The supervisor notices the exit of a process without it.
 	out, stop := begin(t, "Ctrl-C ends", "dev", "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0", "--detection", "30s", "--dir", openDir(t))
 	_, home, _ := strings.Cut(out.String(), "in a browser: ")
-	home, _, _ = strings.Cut(home, "\n")
+	home, _, _ = strings.Cut(home, "/\n")
 	v := viewer{user{t, []string{"--server", address(t, out)}}, browser.Open(home)}
 	v.shows(".empty", "No topology runs yet")
 	v.inspect("empty")
@@ -72,7 +72,7 @@ func TestEveryPage(t *testing.T) {
 	v.losesWorker(gate)
 	v.readsTuplesAndOutput()
 	v.comparesNumbers()
-	scrape := metricstest.Get(t, home+"/metrics")
+	scrape := metricstest.Get(t, home[:strings.LastIndex(home, "/")]+"/metrics")
 	for _, name := range []string{"askback_nimbus_leader", "askback_task_seconds_total"} { // of nimbus, and of the supervisor
 		if _, n := scrape.Sum(name); n == 0 {
 			t.Errorf("/metrics has no %s", name)

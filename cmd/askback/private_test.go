@@ -28,6 +28,7 @@ import (
 	"github.com/askback/askback/internal/testkit/natstest"
 	"github.com/askback/askback/internal/testkit/pgtest"
 	"github.com/askback/askback/internal/testkit/suite"
+	"github.com/askback/askback/internal/transport/natschan/embed"
 )
 
 // TestPrivateText plants markers in records and passwords, fails each connector, and searches every
@@ -49,6 +50,11 @@ func TestPrivateText(t *testing.T) {
 			c.searchJob(t, name)
 		})
 	}
+	described := c.view.do("describe", "crash", "--json")
+	if strings.Contains(described, `"`+s.Dir+`"`) {
+		t.Errorf("the role view reads the arguments:\n%s", described)
+	}
+	checkHas(t, "describe for the role operate", c.operate.do("describe", "crash", "--json"), `"`+s.Dir+`"`)
 	for _, command := range []string{"list", "explain", "top --once"} {
 		checkOpen(t, command, c.view.do(strings.Fields(command)...))
 		checkOpen(t, command, c.view.do(strings.Fields(command+" --json")...))
@@ -92,8 +98,9 @@ func surround(t *testing.T) surroundings {
 	s.Kafka, s.Topic = broker.Addr, broker.Topic(1)
 	broker.Produce(&kgo.Record{Topic: s.Topic, Value: misfit})
 
-	out, _ := begin(t, "NATS with JetStream", "server", "--listen", "127.0.0.1:0", "--dir", t.TempDir())
-	s.NATS = address(t, out)
+	open := must.Get(embed.Start(embed.Options{Listen: "127.0.0.1:0"}))
+	t.Cleanup(func() { must.Do(t, open.Stop()) })
+	s.NATS = open.URL()
 	nc := s.connect()
 	defer nc.Close()
 	js := must.Get(jetstream.New(nc))

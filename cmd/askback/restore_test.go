@@ -17,6 +17,7 @@ import (
 	"github.com/askback/askback/internal/savepoint/natsstore"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/suite"
+	"github.com/askback/askback/internal/transport/localkey"
 )
 
 type onWrite func(text string)
@@ -91,7 +92,7 @@ func TestRestore(t *testing.T) {
 	with("old").do("restore", "tallied", program) // it has the names of the point, not those of the rename
 	committed("old a19 2", 1)
 
-	nc := must.Get(nats.Connect(address(t, out)))
+	nc := must.Get(nats.Connect(address(t, out), localkey.Auto))
 	defer nc.Close()
 	until("one small store is left", func() bool {
 		all := must.Get(natsstore.List(t.Context(), nc, natsstore.Name{}))

@@ -26,6 +26,7 @@ import (
 	"github.com/askback/askback/internal/cluster/election"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/transport/localkey"
 	"github.com/askback/askback/internal/transport/natschan/embed"
 )
 
@@ -36,8 +37,9 @@ func serverCommand() *cobra.Command {
 		Use: "server", Short: "Run a NATS server with JetStream", GroupID: groupCluster, Args: exactly(0),
 		Long: `Server runs a NATS server with JetStream, until SIGTERM or Ctrl-C.
 
-Without --config it is one for development: it listens on this machine only, any user of this machine may do everything,
-and its store is deleted at the end unless --dir names a place for it.
+Without --config it is one for development: it listens on this machine only, and its store is deleted at the end unless
+--dir names a place for it. It admits only you, by a key in a private file. Your commands, nimbus, supervisors and jobs
+find that file. Other NATS clients take it as an NKey seed: nats --nkey FILE.
 
 With --config it is what nats-server is with that file, for production too: "askback auth init" makes one for each server
 of a cluster. When another server of the cluster dies, new leaders are elected at once, and not after 5 to 10 s. SIGHUP makes it read the file and the certificates again. When its disk was full, it starts again in place
@@ -81,18 +83,19 @@ func namedDir(cmd *cobra.Command) error {
 // errOpenServer: a server would listen to the network, and any host could use it.
 var errOpenServer = errors.New("a server that is reached from outside needs TLS and authorization: \"askback auth init\" makes a configuration for \"askback server --config\" that has both")
 
-// developmentServer runs an open server on this machine until ctx ends.
+// developmentServer runs a server of the user on this machine until ctx ends.
 func developmentServer(ctx context.Context, listen, dir string, http daemon.Listeners, out, complaints io.Writer) error {
-	s, err := startServer(listen, dir, storeStory(complaints))
+	s, err := startOwnServer(listen, dir, storeStory(complaints))
 	if err != nil {
 		return err
 	}
-	stop, err := watchServer(http, func() *server.Server { return embed.NATS(s) }, new(loaded))
+	stop, err := watchServer(http, func() *server.Server { return embed.NATS(s.Server) }, new(loaded))
 	if err != nil {
 		return errors.Join(err, s.Stop())
 	}
 	defer stop()
 	fmt.Fprintf(out, "NATS with JetStream on %s, store in %s\n", s.URL(), s.Dir())
+	fmt.Fprintf(out, "only you can connect, with the key in %s\n", s.key.Name())
 	if dir == "" {
 		fmt.Fprintln(out, "the store is deleted at the end; --dir keeps one")
 	}
@@ -112,16 +115,10 @@ func storeStory(out io.Writer) func(error) {
 	}
 }
 
-// startServer starts an open server on this machine. It calls onStore as embed.Options says.
-func startServer(listen, dir string, onStore func(error)) (*embed.Server, error) {
-	host, _, err := net.SplitHostPort(listen)
-	if err != nil {
-		return nil, usage(fmt.Errorf("--listen %.100q: want host:port, such as 127.0.0.1:4222", listen))
-	}
-	if !natscluster.Loopback(host) {
-		return nil, usage(fmt.Errorf("--listen %.100s: %w", listen, errOpenServer))
-	}
-	s, err := embed.Start(embed.Options{Dir: dir, Listen: listen, SyncAlways: true, OnStore: onStore})
+// startServer starts the NATS server of startOwnServer.
+func startServer(listen, dir string, key localkey.Key, onStore func(error)) (*embed.Server, error) {
+	options := embed.Options{Dir: dir, Listen: listen, ClientKey: key.Public(), SyncAlways: true, OnStore: onStore}
+	s, err := embed.Start(options)
 	if errors.Is(err, embed.ErrListen) {
 		err = fmt.Errorf("%w; is one running already? --listen 127.0.0.1:0 takes a free port", err)
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/askback/askback/internal/metrics/metricstest"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/natstest"
+	"github.com/askback/askback/internal/transport/localkey"
 )
 
 // A screen holds the output so far of a command that still runs.
@@ -86,7 +87,7 @@ func TestServer(t *testing.T) {
 	ignore := goleak.IgnoreCurrent()
 	dir := t.TempDir()
 	out, stop := begin(t, "NATS with JetStream", "server", "--listen", "127.0.0.1:0", "--dir", dir)
-	nc, err := nats.Connect(address(t, out))
+	nc, err := nats.Connect(address(t, out), localkey.Auto)
 	if err != nil {
 		t.Fatal(err)
 	}

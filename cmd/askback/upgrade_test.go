@@ -25,6 +25,7 @@ import (
 	"github.com/askback/askback/internal/savepoint/natsstore"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/suite"
+	"github.com/askback/askback/internal/transport/localkey"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/topology"
 )
@@ -112,7 +113,7 @@ func TestStateMoves(t *testing.T) {
 	says(u, exitError, []string{"take another name"}, "savepoint", "tallied", early)
 	says(u, 0, []string{"is whole", "count", "  position\n"}, "savepoint", "--check", early)
 	_, page, _ := strings.Cut(out.String(), "in a browser: ")
-	download := must.Get(http.PostForm(strings.Fields(page)[0]+"/do/savepoint/tallied", nil))
+	download := must.Get(http.PostForm(strings.Fields(page)[0]+"do/savepoint/tallied", nil))
 	must.Do(t, errors.Join(os.WriteFile(early, must.Get(io.ReadAll(download.Body)), 0o600), download.Body.Close()))
 	says(u, 0, []string{"is whole"}, "savepoint", "--check", early)
 
@@ -184,7 +185,7 @@ func TestStateMoves(t *testing.T) {
 		t.Errorf("the schedules of two histories have left %v: %v", must.Get(os.ReadDir(backups)), err)
 	}
 
-	nc := must.Get(nats.Connect(address(t, out)))
+	nc := must.Get(nats.Connect(address(t, out), localkey.Auto))
 	defer nc.Close()
 	until("at most the restore point and the interrupted savepoint are left", func() bool { return len(must.Get(natsstore.List(t.Context(), nc, natsstore.Name{}))) <= 2 })
 	must.Do(t, stop())

@@ -1,5 +1,5 @@
-# A cluster to try: a NATS server, two nimbuses and a supervisor, without users and without TLS. They share one loopback, where an open
-# cluster may listen, and nobody else reaches it:
+# A cluster to try: a NATS server, two nimbuses and a supervisor, without users and without TLS. They share one loopback, which nobody
+# else reaches, and the volume with the server's key:
 #   docker compose -f deploy/docker/compose.yaml up --build -d
 #   docker compose -f deploy/docker/compose.yaml exec server askback list
 name: askback
@@ -7,6 +7,7 @@ name: askback
 x-askback: &askback
   image: askback
   restart: unless-stopped
+  user: root # who owns the key, and can run workers as another user
 
 services:
   server:
@@ -15,14 +16,14 @@ services:
       context: ../..
       dockerfile: deploy/docker/Dockerfile
     command: ["server", "--dir", "/var/lib/askback/nats"]
-    user: root # who owns the volume if an earlier image has made it
-    volumes: ["nats:/var/lib/askback"]
+    volumes: ["nats:/var/lib/askback", "key:/root/.config/askback"]
   nimbus-1: &nimbus
     <<: *askback
     entrypoint: ["nimbus"]
     command: ["--name", "nimbus-1"]
     network_mode: service:server
     depends_on: [server]
+    volumes: ["key:/root/.config/askback"]
   nimbus-2:
     <<: *nimbus
     command: ["--name", "nimbus-2"]
@@ -32,10 +33,10 @@ services:
     command: ["--name", "host-1", "--dir", "/var/lib/askback"]
     network_mode: service:server
     depends_on: [server]
-    user: root # to run workers as another user
     cap_add: [SYS_PTRACE, SYS_RESOURCE] # workers are limited before their first instruction
-    volumes: ["host-1:/var/lib/askback"]
+    volumes: ["host-1:/var/lib/askback", "key:/root/.config/askback"]
 
 volumes:
+  key:
   nats:
   host-1:

@@ -6,7 +6,7 @@
 //	curl localhost:8080/customers/ann
 //	curl localhost:8080/shops/north/hours
 //
-// It also serves /customers, /readyz, /metrics and the web UI at /debug/orders/. Kill it as you like: no answer
+// It also serves /customers, /readyz, /metrics and the web UI, whose URL it logs. Kill it as you like: no answer
 // goes back, and no order counts twice.
 package main
 
@@ -64,6 +64,7 @@ func serve(ctx context.Context, listener net.Listener, input, dir string, logger
 	defer stop()
 
 	server := &http.Server{Handler: routes(&job, &health), ReadHeaderTimeout: 10 * time.Second}
+	logger.Info("the web UI is served", "url", "http://"+listener.Addr().String()+"/debug/orders/"+health.PageKey()+"/")
 	served := make(chan error, 1)
 	go func() {
 		served <- server.Serve(listener)

@@ -30,6 +30,7 @@ type Launch struct {
 	CA         []byte     `json:"ca,omitempty"`      // PEM
 	CAFile     string     `json:"ca_file,omitempty"` // holds CA, and follows its changes
 	Login      Login      `json:"login,omitzero"`
+	LocalKey   string     `json:"local_key,omitempty"` // of a server without Login; see package localkey
 	Spec       Spec       `json:"spec"`
 	Assignment Assignment `json:"assignment"`
 	// Secrets of the topology, by name.

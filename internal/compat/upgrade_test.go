@@ -30,6 +30,9 @@ func (s *site) upgrade(present string) {
 			args[name] = s.stop(name)
 		}
 	}
+	if s.secured {
+		output(s.T, s.dir, filepath.Join(present, "askback"), "auth", "upgrade", "keys")
+	}
 	for _, name := range names {
 		if isServer(name) {
 			s.start(present, name, s.stop(name)...)

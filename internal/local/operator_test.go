@@ -22,6 +22,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect/files"
 	"github.com/askback/askback/faults"
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/state"
@@ -470,7 +471,7 @@ func TestFusedRepaired(t *testing.T) {
 				t.Fatal("the broken program ends well")
 			}
 			for _, part := range []string{`operator "fused", step "square", task fused.0 could not process tuple`, "{n: 1000}", "field n: want boolean, got an integer"} {
-				if !strings.Contains(err.Error(), part) {
+				if !strings.Contains(failure.Reveal(err).Error(), part) {
 					t.Errorf("%v\ndoes not name %q", err, part)
 				}
 			}

@@ -1,6 +1,6 @@
 // Package web shows topologies in a browser: a live graph, each recovery with what was asked for, state, event time, workers and events.
 //
-//	http.Handle("/", web.New(client))
+//	http.Handle("/", web.Keyed(key, web.New(client)))
 //
 // A Source answers the same requests as the commands of askback send, and the page is made from the same views as their --json. So
 // its numbers are theirs. Present rates are its own: differences of the same counts between two moments. The plots of the last

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
-	"crypto/subtle"
 	"embed"
 	"errors"
 	"html/template"
@@ -56,7 +55,7 @@ type Page struct {
 }
 
 // New returns the handler of all pages, for the path / or behind http.StripPrefix. They change nothing. It keeps
-// what it has read for a moment, so many viewers cost as much as one.
+// what it has read for a moment, so many viewers cost as much as one. It asks for no key: serve it behind Keyed.
 func New(s Source) *Page { return NewOperable(s, nil, "") }
 
 // NewGuarded is New for a server with its own authentication. It answers the requests that allow accepts, from any
@@ -155,12 +154,7 @@ func (h *Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case h.key == "":
 		h.serveMounted(w, r)
 	default:
-		key, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
-		if subtle.ConstantTimeCompare([]byte(key), []byte(h.key)) != 1 {
-			http.Error(w, "Open the whole address that the command has printed: it holds a key, lest others on this machine act with your credentials.", http.StatusForbidden)
-			return
-		}
-		http.StripPrefix("/"+key, http.HandlerFunc(h.serveMounted)).ServeHTTP(w, r)
+		Keyed(h.key, http.HandlerFunc(h.serveMounted)).ServeHTTP(w, r)
 	}
 }
 
@@ -174,7 +168,7 @@ func abroad(r *http.Request) bool {
 }
 
 // Elsewhere is the answer to requests that the page is not served to.
-const Elsewhere = `This page asks for no credentials, so it is served on loopback only, under a name such as localhost or 127.0.0.1.
+const Elsewhere = `This page is served on loopback only, under a name such as localhost or 127.0.0.1.
 From another machine run "askback ui" there, with --server and your --creds: it shows the same page with your permissions.
 A Go service with its own authentication serves askback.Health.PageFor.`
 

@@ -62,7 +62,8 @@ stopped: false
 # /livez, /readyz and /metrics, without TLS. They show no data.
 probes:
   port: 9090
-# The web UI shows state, and has no login. It listens on the pod's loopback, for kubectl port-forward.
+# The web UI shows state. It listens on the pod's loopback, for kubectl port-forward, and its URL needs the key in the
+# Secret NAME-ui.
 ui:
   enabled: true
   port: 8080

@@ -9,6 +9,8 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+
+	"github.com/askback/askback/internal/base/failure"
 )
 
 // A Run is one call of askback.Run or askback.Replay. The nil Run stands for an unknown one, or for a worker.
@@ -48,7 +50,7 @@ func (r *Run) Warn(text string, attrs ...any) { r.Log(slog.LevelWarn, text, attr
 
 // Log writes to the run's logger, or to the default logger if it has none.
 func (r *Run) Log(level slog.Level, text string, attrs ...any) {
-	r.logger().Log(context.Background(), level, text, attrs...)
+	failure.Redacting(r.logger()).Log(context.Background(), level, text, attrs...)
 }
 
 func (r *Run) logger() *slog.Logger {

@@ -47,9 +47,9 @@ func Reveal(text string) string { return unmark.Replace(text) }
 // Text returns a text without its private parts.
 func Text(text string) string { return withoutParts(earlierText(text)) }
 
-// JSON returns an answer without the private parts of its strings.
+// JSON returns an answer without the private parts of its strings, and without the values of arguments.
 func JSON(text []byte) []byte {
-	return markedInJSON.ReplaceAllFunc(earlierJSON(text), func(marked []byte) []byte {
+	return markedInJSON.ReplaceAllFunc(earlierJSON(withoutArguments(text)), func(marked []byte) []byte {
 		return []byte(withoutParts(string(marked)))
 	})
 }

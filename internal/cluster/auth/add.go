@@ -36,7 +36,7 @@ func AddUser(dir string, p natscluster.Subjects, name string, role cluster.Role,
 
 // AddNimbus makes credentials for nimbus, in place of those that were revoked, for that time; 0 is UserValidity.
 func AddNimbus(dir string, p natscluster.Subjects, validity time.Duration) (File, error) {
-	return addUser(dir, File{Path: "nimbus.creds", What: "for nimbus"}, nimbusUser(p), validity)
+	return addUser(dir, File{Path: nimbusFile, What: "for nimbus"}, nimbusUser(p), validity)
 }
 
 func supervisorFile(name string) string { return "supervisor-" + name + ".creds" }
@@ -46,7 +46,7 @@ func addUser(dir string, f File, u user, validity time.Duration) (File, error) {
 	if validity < time.Minute || validity > caValidity {
 		return File{}, fmt.Errorf("%w: validity of %v: want a minute to ten years", ErrOptions, validity)
 	}
-	account, err := readKey(dir, accountFile, "the account's key")
+	account, err := accountKey(dir, u.tags)
 	if err != nil {
 		return File{}, err
 	}

@@ -2,6 +2,7 @@ package auth
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/nats-io/jwt/v2"
@@ -13,8 +14,8 @@ import (
 
 // keys are those of a new cluster.
 type keys struct {
-	operator, system, account pair
-	workers, signing          [cluster.Accounts]pair // of the accounts of workers, and the keys by which nimbus makes these
+	operator, system, account, users pair
+	workers, signing                 [cluster.Accounts]pair // of the accounts of workers, and the keys by which nimbus makes these
 }
 
 // A pair is a key with its public form.
@@ -26,6 +27,7 @@ type pair struct {
 // newKeys makes the keys of a cluster.
 func newKeys() keys {
 	k := keys{operator: newPair(nkeys.CreateOperator), system: newPair(nkeys.CreateAccount), account: newPair(nkeys.CreateAccount)}
+	k.users = newPair(nkeys.CreateAccount)
 	for n := range cluster.Accounts {
 		k.workers[n], k.signing[n] = newPair(nkeys.CreateAccount), newPair(nkeys.CreateAccount)
 	}
@@ -53,8 +55,8 @@ func (p pair) GoString() string { return p.public }
 
 // tokens are the JWTs that servers need.
 type tokens struct {
-	operator, system, account string
-	workers                   [cluster.Accounts]string
+	operator, system, account, users string
+	workers                          [cluster.Accounts]string
 }
 
 // issue makes the JWTs of the operator and its accounts, for servers that take a number of connections.
@@ -70,14 +72,18 @@ func (k keys) issue(name string, p natscluster.Subjects, connections int) (t tok
 	account.Limits.JetStreamLimits = jwt.JetStreamLimits{
 		MemoryStorage: jwt.NoLimit, DiskStorage: jwt.NoLimit, Streams: jwt.NoLimit, Consumer: jwt.NoLimit,
 	}
+	users := newAccount(k.users.public, usersAccount)
 	for n := range cluster.Accounts {
 		workers := newAccount(k.workers[n].public, fmt.Sprintf("WORKERS-%d", n))
 		workers.SigningKeys.Add(k.signing[n].public)
 		workers.Limits.Conn = int64(connections - connections/4)
 		workers.Limits.Subs = workersSubscriptions
 		join(account, workers, p, n)
+		passHeartbeats(users, workers, p)
 		t.workers[n] = sure(workers.Encode(k.operator.KeyPair))
 	}
+	joinUsers(account, users, p)
+	t.users = sure(users.Encode(k.operator.KeyPair))
 	t.account = sure(account.Encode(k.operator.KeyPair))
 	return t
 }
@@ -122,27 +128,79 @@ func join(account, workers *jwt.AccountClaims, p natscluster.Subjects, n int) {
 		{"$JS.API.DIRECT.GET.>", jwt.ResponseTypeStream, logAnswer},      // a batch
 		{string(p) + ".api.worker.*.*.*.*", jwt.ResponseTypeSingleton, apiAnswer},
 		{p.Event("*"), jwt.ResponseTypeSingleton, apiAnswer},
-		// Not a stream: answers that a worker has JetStream send in its name pass on to streams, and not to services.
-		{string(p) + ".heartbeat.worker.*.*.*", jwt.ResponseTypeSingleton, heartbeatAnswer},
 	} {
 		pass(account, workers, &jwt.Export{Subject: jwt.Subject(service.subject), Type: jwt.Service, ResponseType: service.answers, ResponseThreshold: service.within})
 	}
+	passHeartbeats(account, workers, p)
 	for _, api := range workerAPI {
-		from := jwt.Subject("$JS.API." + api + ".*")
-		if n == 0 {
-			account.Exports.Add(&jwt.Export{Name: string(from), Subject: from, Type: jwt.Service, ResponseType: jwt.ResponseTypeSingleton, ResponseThreshold: logAnswer})
-		}
-		workers.Imports.Add(&jwt.Import{Name: string(from), Subject: from, Account: account.Subject, Type: jwt.Service, LocalSubject: jwt.RenamingSubject(mapped(p, api, "$1"))})
-		workers.AddMapping(from, jwt.WeightedMapping{Subject: jwt.Subject(mapped(p, api, "$1"))})
+		importAPI(account, workers, p, api)
 	}
 	pass(workers, account, &jwt.Export{Subject: jwt.Subject(fmt.Sprintf("%s.worker.%d.*.*.*.*", p, n)), Type: jwt.Service, ResponseType: jwt.ResponseTypeSingleton, ResponseThreshold: apiAnswer})
 	pass(workers, account, &jwt.Export{Subject: jwt.Subject(string(p) + ".*.data.*.*.*.*"), Type: jwt.Stream}) // tap
 }
 
+// passHeartbeats lets the heartbeats of workers reach another account. They are a service and not a stream, since
+// answers that a worker has JetStream send in its name may pass on to streams.
+func passHeartbeats(to, workers *jwt.AccountClaims, p natscluster.Subjects) {
+	pass(to, workers, &jwt.Export{
+		Subject: jwt.Subject(p.WorkerHeartbeats("*")), Type: jwt.Service,
+		ResponseType: jwt.ResponseTypeSingleton, ResponseThreshold: heartbeatAnswer,
+	})
+}
+
+// usersAccount is the name of the account of people and supervisors.
+const usersAccount = "USERS"
+
+// userAnswer is how long nimbus may take for a user's request. A client that waits longer asks again.
+const userAnswer = 2 * time.Minute
+
+// joinUsers lets messages between people and supervisors and all others pass the accounts. The cluster's account must
+// have been joined with those of the workers.
+func joinUsers(account, users *jwt.AccountClaims, p natscluster.Subjects) {
+	service := func(subject string, answers jwt.ResponseType, within time.Duration) {
+		pass(account, users, &jwt.Export{
+			Subject: jwt.Subject(subject), Type: jwt.Service, ResponseType: answers, ResponseThreshold: within,
+		})
+	}
+	for _, role := range []cluster.Role{cluster.View, cluster.Operate, cluster.Admin} {
+		service(p.UserAPI(role, "*", "*"), jwt.ResponseTypeSingleton, userAnswer)
+	}
+	service(p.HostAPI("*", "*"), jwt.ResponseTypeSingleton, userAnswer)
+	service(p.HostHeartbeat("*"), jwt.ResponseTypeSingleton, heartbeatAnswer)
+	service(p.Event("*"), jwt.ResponseTypeSingleton, apiAnswer)
+	service("$O."+p.Artefacts()+".>", jwt.ResponseTypeSingleton, userAnswer)
+	service("$JS.API.DIRECT.GET.>", jwt.ResponseTypeStream, logAnswer)
+	service(services, jwt.ResponseTypeStream, apiAnswer)
+	for _, api := range readAPI {
+		importAPI(account, users, p, api)
+	}
+	pass(account, users, &jwt.Export{Subject: jwt.Subject(p.Changed(">")), Type: jwt.Stream})
+	for _, from := range account.Imports { // orders to workers, and their tuples for a tap
+		users.Imports.Add(new(*from))
+	}
+}
+
+// importAPI lets an account without JetStream send one kind of request to that of the cluster's account.
+func importAPI(account, to *jwt.AccountClaims, p natscluster.Subjects, api string) {
+	from, local := jwt.Subject("$JS.API."+api+".*"), mapped(p, api, "$1")
+	if !account.Exports.HasExportContainingSubject(from) {
+		account.Exports.Add(&jwt.Export{
+			Name: string(from), Subject: from, Type: jwt.Service,
+			ResponseType: jwt.ResponseTypeSingleton, ResponseThreshold: logAnswer,
+		})
+	}
+	to.Imports.Add(&jwt.Import{
+		Name: string(from), Subject: from, Account: account.Subject, Type: jwt.Service,
+		LocalSubject: jwt.RenamingSubject(local),
+	})
+	to.AddMapping(from, jwt.WeightedMapping{Subject: jwt.Subject(local)})
+}
+
 // pass exports a subject from one account, and imports it into the other.
 func pass(from, to *jwt.AccountClaims, e *jwt.Export) {
 	e.Name = string(e.Subject)
-	if !from.Exports.HasExportContainingSubject(e.Subject) {
+	same := func(x *jwt.Export) bool { return x.Subject == e.Subject && x.Type == e.Type }
+	if !slices.ContainsFunc(from.Exports, same) {
 		from.Exports.Add(e)
 	}
 	to.Imports.Add(&jwt.Import{Name: e.Name, Subject: e.Subject, Account: from.Subject, Type: e.Type})
@@ -157,15 +215,21 @@ type user struct {
 	subscriptions int64 // at most; 0 is userSubscriptions
 }
 
+// The tags of users that are no people.
+const (
+	nimbusTag     = "role:nimbus"
+	supervisorTag = "role:supervisor"
+)
+
 func nimbusUser(p natscluster.Subjects) user {
 	return user{
-		name: "nimbus", tags: []string{"role:nimbus"}, subscriptions: nimbusSubscriptions,
+		name: "nimbus", tags: []string{nimbusTag}, subscriptions: nimbusSubscriptions,
 		may: func(key string) jwt.Permissions { return NimbusPermissions(p, key) },
 	}
 }
 
 func supervisorUser(p natscluster.Subjects, name string) user {
-	return user{name: "supervisor " + name, tags: []string{"role:supervisor"}, may: func(key string) jwt.Permissions {
+	return user{name: "supervisor " + name, tags: []string{supervisorTag}, may: func(key string) jwt.Permissions {
 		return SupervisorPermissions(p, key, name)
 	}}
 }
@@ -174,6 +238,14 @@ func person(p natscluster.Subjects, name string, role cluster.Role) user {
 	return user{name: name, tags: []string{role.Tag()}, may: func(key string) jwt.Permissions {
 		return RolePermissions(p, key, role)
 	}}
+}
+
+// accountKey reads the key of the account that a user with these tags belongs to.
+func accountKey(dir string, tags []string) (nkeys.KeyPair, error) {
+	if slices.Contains(tags, nimbusTag) {
+		return readKey(dir, accountFile, "the account's key")
+	}
+	return readUsersKey(dir)
 }
 
 // credentials makes a user's key, and returns the text of its credentials file, which holds for a time; 0 is for ever.

@@ -42,6 +42,7 @@ func conf(o *Options, n int, k keys, t tokens) string {
 	line("resolver_preload: {")
 	line("  %s: %q", k.system.public, t.system)
 	line("  %s: %q", k.account.public, t.account)
+	line("  %s: %q", k.users.public, t.users)
 	for n := range cluster.Accounts {
 		line("  %s: %q", k.workers[n].public, t.workers[n])
 	}

@@ -10,18 +10,19 @@
 // # The nouns
 //
 // NATS servers accept the accounts that the operator has signed. A message published in one account is not seen in
-// another, but for what they pass to each other. The cluster's account has nimbus, supervisors and people, and all of
-// JetStream. There are 32 workers' accounts, which have workers, and no JetStream: their requests to their log pass to
+// another, but for what they pass to each other. The cluster's account has nimbus and all of JetStream. The users'
+// account has supervisors and people.
+// There are 32 workers' accounts, which have workers, and no JetStream: their requests to their log pass to
 // the cluster's account. Nimbus gives each topology an account of its own, as long as there are as many. Users have a key
 // each, and a JWT that lists what they may publish and subscribe to; servers check it without asking any other service.
 //
 //	who         account   made by          may publish                                  may listen to
 //	worker      workers   nimbus's key     tuples from its tasks, their log, its heartbeat   tuples to its tasks, its orders
-//	supervisor  cluster   cluster's key    its heartbeat, orders to its workers, events      its requests, heartbeats of its workers
+//	supervisor  users     users' key       its heartbeat, orders to its workers, events      its requests, heartbeats of its workers
 //	nimbus      cluster   cluster's key    the bucket, JetStream's API, events          requests, heartbeats
-//	view        cluster   cluster's key    requests that look                           –
-//	operate     cluster   cluster's key    requests that change, artefacts              tuples (tap)
-//	admin       cluster   cluster's key    requests that concern hosts                  tuples (tap)
+//	view        users     users' key       requests that look                           –
+//	operate     users     users' key       requests that change, artefacts              tuples (tap)
+//	admin       users     users' key       requests that concern hosts                  tuples (tap)
 //
 // and all of them may subscribe to their own inbox. A denial is reported to the client, as an asynchronous error of its
 // connection, and is in the server's log.
@@ -34,7 +35,7 @@
 // Between accounts the server answers by a subject that it makes up, and brings the answer back to the account that
 // asked, where it ends. So a worker can misdirect answers to workers of its own account only. Those can be recognized: a
 // message read from a stream has a header (natscluster.FromStream), tuples have no headers at all, and JetStream's other
-// answers are neither assignments nor frames.
+// answers are neither assignments nor frames. The same holds for people and supervisors within their account.
 //
 // # The caller's duties
 //
@@ -55,8 +56,6 @@
 //
 // Users of an account share its connections and subscriptions: a worker's program that takes all of those for workers keeps
 // other workers from connecting, and has no effect on nimbus, supervisors and people.
-//
-// Supervisors and operators ask JetStream for programs within the cluster's account, so they can misdirect its answers.
 //
 // A JWT cannot be taken back: the permissions in it end with its time, or with the account's JWT in the servers'
 // configurations, where revocations can be put. A worker's tasks are safe from an earlier worker of the same slot by

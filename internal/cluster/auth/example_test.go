@@ -34,6 +34,7 @@ func ExampleInit() {
 	// keep away from servers: offline/operator.nk
 	// keep away from servers: offline/system.nk
 	// keep away from servers: offline/account.nk
+	// keep away from servers: offline/users.nk
 	// keep away from servers: offline/issued
 	// keep away from servers: offline/workers.nk
 	// keep away from servers: offline/system.creds

@@ -40,6 +40,8 @@ const (
 	offline      = "offline"
 	operatorFile = "offline/operator.nk"
 	accountFile  = "offline/account.nk"
+	usersFile    = "offline/users.nk"
+	nimbusFile   = "nimbus.creds"
 	caKeyFile    = "offline/ca.key"
 	caFile       = "ca.pem"
 	trustFile    = "trust"
@@ -102,11 +104,12 @@ func (s *draft) fill(o *Options) error {
 	}
 	s.add(true, operatorFile, "the operator's key, which signs the accounts that the servers accept", k.operator.seed())
 	s.add(true, "offline/system.nk", "the system account's key", k.system.seed())
-	s.add(true, accountFile, "the cluster's account's key: makes supervisors and people", k.account.seed())
+	s.add(true, accountFile, "the cluster's account's key: makes nimbus", k.account.seed())
+	s.add(true, usersFile, "the users' account's key: makes supervisors and people", k.users.seed())
 	s.add(true, issuedFile, "the credentials that were made, for their revocation", "")
 	s.add(true, "offline/workers.nk", "the keys of the workers' accounts", workers.String())
 	s.add(false, issuerOfFile, "for nimbus: the keys by which it makes workers", string(sure(json.Marshal(made)))+"\n")
-	s.add(false, trustFile, "for nimbus and supervisors: whose users may submit (public)", k.account.public+"\n")
+	s.add(false, trustFile, "for nimbus and supervisors: whose users may submit (public)", k.users.public+"\n")
 	seed, public, err := secret.NewKeys()
 	if err != nil {
 		return err
@@ -148,9 +151,9 @@ func (s *draft) fillUsers(o *Options, k keys) {
 	system := sure(user{name: "system"}.credentials(k.system.KeyPair, 0))
 	s.add(true, "offline/system.creds", "to look after the NATS servers themselves", string(system))
 	add := func(file, what string, u user) {
-		s.add(false, file, what, string(sure(u.credentials(k.account.KeyPair, o.UserValidity))))
+		s.add(false, file, what, string(sure(u.credentials(k.users.KeyPair, o.UserValidity))))
 	}
-	add("nimbus.creds", "for nimbus", nimbusUser(p))
+	s.add(false, nimbusFile, "for nimbus", string(sure(nimbusUser(p).credentials(k.account.KeyPair, o.UserValidity))))
 	add("view.creds", "for people who may only look", person(p, "view", cluster.View))
 	add("operate.creds", "for people who submit and kill", person(p, "operate", cluster.Operate))
 	add("admin.creds", "for people who administer the cluster", person(p, "admin", cluster.Admin))

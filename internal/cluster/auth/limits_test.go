@@ -18,8 +18,10 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
 
 	"github.com/askback/askback/internal/cluster/auth"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/nightly"
 )
 
@@ -170,14 +172,11 @@ func pending(t *testing.T, s *server.Server, y *yard) (all int) {
 		t.Fatal(err)
 	}
 	all = account.NumPendingAllResponses()
-	text, err := os.ReadFile(filepath.Join(y.dir, "trust"))
-	if err != nil {
-		t.Fatal(err)
+	for _, file := range []string{"account.nk", "users.nk"} {
+		key := must.Get(nkeys.FromSeed(must.Get(os.ReadFile(filepath.Join(y.dir, "offline", file)))))
+		all += must.Get(s.LookupAccount(must.Get(key.PublicKey()))).NumPendingAllResponses()
 	}
-	if account, err = s.LookupAccount(strings.TrimSpace(string(text))); err != nil {
-		t.Fatal(err)
-	}
-	return all + account.NumPendingAllResponses()
+	return all
 }
 
 // A worker that asks for answers to its heartbeats, which never come, does not have the server keep a way back for each for

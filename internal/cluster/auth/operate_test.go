@@ -2,49 +2,54 @@ package auth_test
 
 import (
 	"errors"
+	"maps"
 	"testing"
-	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/askback/askback/internal/cluster/natscluster"
+	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/testkit/must"
 )
 
-// SECURITY.md says who can have a server send JetStream's answer to a subject that they may not publish to. If this
-// test fails for operate or the supervisor, NATS or the permissions have closed that hole: take it off that page.
-func TestWhoCanRedirectAnswers(t *testing.T) {
+// People and supervisors have an account of their own, so JetStream's answers to them reach no stream.
+func TestUsersCannotRedirectAnswers(t *testing.T) {
 	t.Parallel()
 	y := newYard(t, 1)
-	nimbus := y.as(t, "nimbus")
-	setup(t, nimbus, 1)
-	js := must.Get(jetstream.New(nimbus.Conn))
-	bucket := must.Get(js.Stream(t.Context(), "KV_"+p.Bucket()))
-	chunk := "$O." + p.Artefacts() + ".C.mine"
-	must.Get(y.as(t, "operate").Request(chunk, []byte("forged"), timeout))
+	setup(t, y.as(t, "nimbus"), 1)
+	checkNoRedirect(t, y)
+}
 
-	redirect := func(who string) (c *client, key string) {
-		c, key = y.as(t, who), "$KV."+p.Bucket()+".by-"+who
-		must.Do(t, c.PublishRequest("$JS.API.DIRECT.GET.OBJ_"+p.Artefacts()+"."+chunk, key, nil))
-		return c, key
+func checkNoRedirect(t *testing.T, y *yard) {
+	nimbus := y.as(t, "nimbus")
+	logOf(t, nimbus, words)
+	js := must.Get(jetstream.New(nimbus.Conn))
+	artefacts, chunk := "OBJ_"+p.Artefacts(), "$O."+p.Artefacts()+".C.mine"
+	must.Get(y.as(t, "operate").Request(chunk, []byte("forged"), timeout))
+	targets := map[string]string{
+		"KV_" + p.Bucket(): "$KV." + p.Bucket() + ".topology.words",
+		p.Events():         p.Event(string(other)),
+		artefacts:          "$O." + p.Artefacts() + ".M.x",
+		natslog.StreamName(string(p), string(words)): "askback." + string(words) + ".log.a.0",
 	}
-	viewer, key := redirect("view")
-	if err := <-viewer.errors; !errors.Is(err, nats.ErrPermissionViolation) {
-		t.Errorf("view: %v", err)
+	reads := []nats.Msg{
+		{Subject: "$JS.API.DIRECT.GET." + artefacts + "." + chunk},
+		{Subject: "$JS.API.STREAM.MSG.GET." + artefacts, Data: []byte(`{"last_by_subj":"` + chunk + `"}`)},
+		{Subject: "$JS.API.STREAM.INFO." + artefacts},
 	}
-	for _, who := range []string{"operate", "supervisor-host-1"} {
-		_, key := redirect(who)
-		m, err := bucket.GetLastMsgForSubject(t.Context(), key)
-		for until := time.Now().Add(timeout); err != nil && time.Now().Before(until); {
-			time.Sleep(10 * time.Millisecond)
-			m, err = bucket.GetLastMsgForSubject(t.Context(), key)
+	for who, write := range map[string]string{"operate": chunk, "admin": chunk, "supervisor-host-1": p.Event("cluster")} {
+		c := y.as(t, who)
+		for _, question := range append(reads, nats.Msg{Subject: write, Data: []byte("{}")}) {
+			for question.Reply = range maps.Values(targets) {
+				must.Do(t, c.PublishMsg(&question))
+			}
+			must.Get(c.RequestMsg(&question, timeout)) // it is answered after the others
 		}
-		if err != nil || string(m.Data) != "forged" || !natscluster.FromStream(&nats.Msg{Header: m.Header}) {
-			t.Errorf("%s has not written to the bucket: %v, %v", who, m, err)
-		}
 	}
-	if _, err := bucket.GetLastMsgForSubject(t.Context(), key); !errors.Is(err, jetstream.ErrMsgNotFound) {
-		t.Errorf("view has written to the bucket: %v", err)
+	for stream, subject := range targets {
+		m, err := must.Get(js.Stream(t.Context(), stream)).GetLastMsgForSubject(t.Context(), subject)
+		if !errors.Is(err, jetstream.ErrMsgNotFound) {
+			t.Errorf("%s was written: %v, %v", subject, m, err)
+		}
 	}
 }

@@ -76,7 +76,10 @@ func journalPermissions(p natscluster.Subjects, key, owner, source string) jwt.P
 // workerAPI lists the requests of workers to JetStream's API, besides direct gets.
 var workerAPI = []string{"STREAM.INFO", "STREAM.MSG.GET", "STREAM.PURGE"}
 
-// mapped returns the subject under which the workers' account has a request of JetStream's API. By its own name it
+// readAPI is workerAPI for people and supervisors.
+var readAPI = []string{"STREAM.INFO", "STREAM.MSG.GET"}
+
+// mapped returns the subject under which another account has a request of JetStream's API. By its own name it
 // would be answered there too, by an error: the account has no JetStream.
 func mapped(p natscluster.Subjects, api, stream string) string {
 	return string(p) + ".jetstream." + api + "." + stream
@@ -85,7 +88,7 @@ func mapped(p natscluster.Subjects, api, stream string) string {
 // SupervisorPermissions lets a supervisor read the decisions, fetch artefacts, and speak for itself and to its workers.
 func SupervisorPermissions(p natscluster.Subjects, key, name string) jwt.Permissions {
 	return permissions(
-		append(append(reads("KV_"+p.Bucket()), reads("OBJ_"+p.Artefacts())...),
+		append(append(reads(p, "KV_"+p.Bucket()), reads(p, "OBJ_"+p.Artefacts())...),
 			p.HostHeartbeat(name),
 			p.HostAPI(name, "*"),
 			p.Event("*"),
@@ -117,7 +120,7 @@ func RolePermissions(p natscluster.Subjects, key string, role cluster.Role) jwt.
 	if role >= cluster.Operate {
 		store := p.Artefacts()
 		publish = append(publish, p.UserAPI(cluster.Operate, "*", key), "$O."+store+".>")
-		publish = append(publish, reads("OBJ_"+store)...)
+		publish = append(publish, reads(p, "OBJ_"+store)...)
 		subscribe = append(subscribe, string(p)+".*.data.>") // tap
 	}
 	if role >= cluster.Admin {
@@ -135,13 +138,12 @@ func inbox(key string) string { return natscluster.InboxPrefix(key) + ".>" }
 
 // reads returns the subjects of requests that read a stream without a consumer. The right to make consumers would be
 // the right to have the server deliver the stream's messages to any subject.
-func reads(stream string) []string {
-	return []string{
-		"$JS.API.STREAM.INFO." + stream,
-		"$JS.API.STREAM.MSG.GET." + stream,
-		"$JS.API.DIRECT.GET." + stream,
-		"$JS.API.DIRECT.GET." + stream + ".>",
+func reads(p natscluster.Subjects, stream string) []string {
+	subjects := []string{"$JS.API.DIRECT.GET." + stream, "$JS.API.DIRECT.GET." + stream + ".>"}
+	for _, api := range readAPI {
+		subjects = append(subjects, mapped(p, api, stream))
 	}
+	return subjects
 }
 
 func permissions(publish, subscribe []string) jwt.Permissions {

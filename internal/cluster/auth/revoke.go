@@ -38,15 +38,20 @@ func Revoke(dir, who string, now time.Time) (changed []string, err error) {
 		return nil, err
 	}
 	defer account.Wipe()
-	public, err := account.PublicKey()
+	users, err := readUsersKey(dir)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %s: %w", ErrIssue, accountFile, err)
+		return nil, err
 	}
-	changed, err = editAccounts(dir, map[string]func(*jwt.AccountClaims){public: func(c *jwt.AccountClaims) {
+	defer users.Wipe()
+	revoke := func(c *jwt.AccountClaims) {
 		for _, key := range keys {
 			c.RevokeAt(key, now)
 		}
-	}})
+	}
+	changed, err = editAccounts(dir, map[string]func(*jwt.AccountClaims){
+		sure(account.PublicKey()): revoke,
+		sure(users.PublicKey()):   revoke,
+	})
 	if err != nil {
 		return changed, err
 	}
@@ -156,11 +161,6 @@ func noteIssued(dir, file string, credentials []byte) error {
 // RenewUsers makes the JWTs of all credentials in a directory anew, with the same keys and permissions, for that time. It returns the
 // names of the files; revoked ones stay as they are. Connections that use the old ones go on until these end; a program reads its file again with each connection.
 func RenewUsers(dir string, validity time.Duration, now time.Time) (made []string, err error) {
-	account, err := readKey(dir, accountFile, "the account's key")
-	if err != nil {
-		return nil, err
-	}
-	defer account.Wipe()
 	if validity < time.Minute || validity > caValidity {
 		return nil, fmt.Errorf("%w: validity of %v: want a minute to ten years", ErrOptions, validity)
 	}
@@ -173,7 +173,7 @@ func RenewUsers(dir string, validity time.Duration, now time.Time) (made []strin
 		return nil, fmt.Errorf("credentials: %w", err)
 	}
 	for _, path := range paths {
-		key, text, err := renewed(path, account, now.Add(validity))
+		key, text, err := renewed(path, now.Add(validity))
 		if err != nil {
 			return made, err
 		}
@@ -189,7 +189,7 @@ func RenewUsers(dir string, validity time.Duration, now time.Time) (made []strin
 }
 
 // renewed returns the key and the text of credentials with a later end.
-func renewed(path string, account nkeys.KeyPair, until time.Time) (key string, text []byte, err error) {
+func renewed(path string, until time.Time) (key string, text []byte, err error) {
 	bad := func(err error) (string, []byte, error) { return "", nil, fmt.Errorf("%s: %w", path, err) }
 	token, seed, err := natscheck.ReadCredentials(path)
 	if err != nil {
@@ -199,6 +199,11 @@ func renewed(path string, account nkeys.KeyPair, until time.Time) (key string, t
 	if err != nil {
 		return bad(err)
 	}
+	account, err := accountKey(filepath.Dir(path), claims.Tags)
+	if err != nil {
+		return "", nil, err
+	}
+	defer account.Wipe()
 	claims.Expires = until.Unix()
 	if token, err = claims.Encode(account); err != nil {
 		return bad(err)

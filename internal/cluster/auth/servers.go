@@ -124,7 +124,7 @@ func Reach(dir string) (natscluster.Connection, error) {
 	if err != nil {
 		return natscluster.Connection{}, err
 	}
-	account, err := readKey(dir, accountFile, "the account's key")
+	account, err := readUsersKey(dir)
 	if err != nil {
 		return natscluster.Connection{}, err
 	}

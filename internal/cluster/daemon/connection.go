@@ -46,7 +46,7 @@ func (h *common) resolve(c *natscluster.Connection, logs io.Writer) (log *zap.Lo
 }
 
 // issuer reads the key that signs workers' permissions; nil in an open cluster.
-func issuer(log *zap.Logger, c *natscluster.Connection, path string) (*reread.File[*auth.Issuer], error) {
+func issuer(log *zap.Logger, c *natscluster.Connection, path string, t artefact.Trust) (*reread.File[*auth.Issuer], error) {
 	if path == "" {
 		if c.Creds != "" {
 			return nil, errors.New(`--creds without --issuer: name the file issuer.json that "askback auth init" has made, by which workers get their permissions`)
@@ -59,6 +59,9 @@ func issuer(log *zap.Logger, c *natscluster.Connection, path string) (*reread.Fi
 	}
 	if user.Key() == "" {
 		return nil, fmt.Errorf("--issuer without --creds: an open cluster has no permissions")
+	}
+	if err := auth.CheckAccounts(user.JWT(), t.Accounts); err != nil {
+		return nil, err
 	}
 	read := func(path string) (*auth.Issuer, error) { return auth.ReadIssuer(path, c.Subjects()) }
 	return reread.Open(path, read, reread.Logged(log, path))

@@ -7,12 +7,14 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"go.uber.org/zap"
 
 	"github.com/askback/askback/internal/base/capacity"
 	"github.com/askback/askback/internal/checkpoint/natslog"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/nimbus"
 	"github.com/askback/askback/internal/cluster/settings"
+	"github.com/askback/askback/internal/web"
 )
 
 // A nimbusProgram is nimbus with the settings of its command line.
@@ -59,7 +61,7 @@ it is gone. While none runs, running topologies go on.
 
 It needs a NATS server with JetStream ("askback server" starts one); its decisions are kept there, and nothing on
 its own disk. Outside loopback it needs TLS and credentials: "askback auth init" makes them.`,
-		Example: `  nimbus                                        an open cluster on this machine
+		Example: `  nimbus                                        with "askback server" on this machine
   nimbus --server tls://n1:4222,tls://n2:4222 --ca ca.pem --creds nimbus.creds --trust trust --issuer issuer.json
   nimbus --config /etc/askback/nimbus.yaml`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return n.run(cmd.Context(), cmd.ErrOrStderr()) },
@@ -71,9 +73,16 @@ func (n *nimbusProgram) run(ctx context.Context, logs io.Writer) (err error) {
 	if err != nil {
 		return Usage(err)
 	}
+	key, shown, err := web.ChooseKey()
+	if err != nil {
+		return Usage(err)
+	}
+	if n.Listen != "" && n.Connection.Creds == "" {
+		n.Log.Info("the web UI is served", zap.String("url", n.URL()+"/"+shown+"/"))
+	}
 	capacity.Follow()
 	defer announce(ctx, n.Log, n.Expiries)()
-	answers, close := Answers(program, n.Connection)
+	answers, close := Answers(program, n.Connection, key)
 	defer close()
 	return n.serve(ctx, answers, func() bool { return program.Health(ctx).Reason == "" }, program.Run)
 }
@@ -83,7 +92,7 @@ func (n *nimbusProgram) program(logs io.Writer) (made *nimbus.Nimbus, err error)
 	if n.Log, n.Trust, err = n.resolve(&n.Connection, logs); err != nil {
 		return nil, err
 	}
-	issuer, err := issuer(n.Log, &n.Connection, n.issuer)
+	issuer, err := issuer(n.Log, &n.Connection, n.issuer, n.Trust)
 	if err != nil {
 		return nil, err
 	}

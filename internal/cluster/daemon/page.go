@@ -14,9 +14,9 @@ import (
 	"github.com/askback/askback/internal/web"
 )
 
-// Answers returns how a nimbus answers over HTTP: its health, its metrics, and the page of an open cluster. A cluster with credentials
-// has no page here, which would show it to whoever is on this host. The caller calls close at the end.
-func Answers(n *nimbus.Nimbus, c natscluster.Connection) (h probe.Handlers, close func()) {
+// Answers returns how a nimbus answers over HTTP: its health, its metrics, and its page below a key. A cluster with
+// credentials has no page here, since each of its users has a role. The caller calls close at the end.
+func Answers(n *nimbus.Nimbus, c natscluster.Connection, key string) (h probe.Handlers, close func()) {
 	h = probe.Handlers{Ready: nimbusReady(n), Metrics: metrics.Handler(metrics.Nimbus(clusterOf(n)), nil), Page: guarded}
 	if c.Creds != "" {
 		return h, func() {}
@@ -24,7 +24,7 @@ func Answers(n *nimbus.Nimbus, c natscluster.Connection) (h probe.Handlers, clos
 	p := &page{client.Lazy{Dial: func() (*client.Client, error) {
 		return client.Dial(client.Options{Connection: c, Name: "askback page", Timeout: pageTimeout})
 	}}}
-	pages := web.NewOperable(p, p.Dial, "")
+	pages := web.NewOperable(p, p.Dial, key)
 	h.Page = pages
 	return h, func() { pages.Close(); p.Close() }
 }

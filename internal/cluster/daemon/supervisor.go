@@ -69,7 +69,7 @@ started again, it adopts them (--stop-workers changes that).
 
 Run as root it makes workers another user, which can read neither its keys nor your files. It needs Linux 5.10 or
 newer.`,
-		Example: `  supervisor --dir ./data                       an open cluster on this machine
+		Example: `  supervisor --dir ./data                       with "askback server" on this machine
   supervisor --server tls://n1:4222,tls://n2:4222 --ca ca.pem --creds supervisor-host-1.creds --trust trust --name host-1
   supervisor --config /etc/askback/supervisor.yaml`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return s.run(cmd.Context(), cmd.ErrOrStderr()) },

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -17,6 +18,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/askback/askback/internal/cluster"
+	"github.com/askback/askback/internal/transport/localkey"
 	"github.com/askback/askback/internal/transport/natscheck"
 	"github.com/askback/askback/msgid"
 )
@@ -41,6 +43,9 @@ type Connection struct {
 	// CAPEM and Login replace CA and Creds when these are empty.
 	CAPEM []byte
 	Login cluster.Login
+
+	// LocalKey is that of "askback dev" or "askback server", for a worker. Others find it by themselves.
+	LocalKey localkey.Key `json:"-"`
 
 	// InProcess is a server in this process, which is connected in place of Servers; default none.
 	InProcess nats.InProcessConnProvider `json:"-"`
@@ -170,7 +175,7 @@ func (c *Connection) Options(u *User) ([]nats.Option, error) {
 	if !open && (!secure || u.Key() == "") {
 		return nil, fmt.Errorf("%w: %s", ErrInsecure, c.servers())
 	}
-	var options []nats.Option
+	options := []nats.Option{c.LocalKey.Option()}
 	if c.InProcess != nil {
 		options = append(options, nats.InProcessServer(c.InProcess))
 	}
@@ -199,8 +204,18 @@ func (c *Connection) Options(u *User) ([]nats.Option, error) {
 // permission to answer any user differs from permission to publish anywhere.
 func InboxPrefix(key string) string { return "_INBOX." + key }
 
-// ValidReply reports whether a request's reply subject is a user's inbox, or one that the server made for a request of a
-// worker, which comes from another account. NATS does not check whether a requester may publish to its reply subject.
+// InboxOwner returns the public key of the user who may subscribe to an inbox; "" for another subject.
+func InboxOwner(subject string) string {
+	rest, is := strings.CutPrefix(subject, InboxPrefix(""))
+	if !is {
+		return ""
+	}
+	key, _, _ := strings.Cut(rest, ".")
+	return key
+}
+
+// ValidReply reports whether a request's reply subject is a user's inbox, or one that the server made for a request
+// from another account. NATS does not check whether a requester may publish to its reply subject.
 // So a service with more rights must not answer elsewhere: its answer would be a message that the requester forged.
 func ValidReply(reply string) bool {
 	return strings.HasPrefix(reply, "_INBOX.") || strings.HasPrefix(reply, "_R_.")
@@ -246,7 +261,7 @@ func (c *Connection) Connect(name string, u *User, more ...nats.Option) (*nats.C
 		nats.IgnoreAuthErrorAbort(),
 		nats.ReconnectBufSize(-1), // a message that cannot be sent is an error, and its sender tries again
 	}, options...)
-	nc, err := nats.Connect(c.servers(), append(options, more...)...)
+	nc, err := nats.Connect(c.servers(), slices.Concat(options, more, []nats.Option{localkey.Auto})...)
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", c.servers(), natscheck.Refusal(c.servers(), err))
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/transport/natscheck"
 )
 
 // A Nimbus leads the cluster, or waits to.
@@ -48,8 +49,8 @@ func New(cfg Config) (*Nimbus, error) {
 func (n *Nimbus) Name() string { return n.cfg.Name }
 
 // Run leads whenever no other does, until ctx ends (it returns nil). All its goroutines have ended when it returns; running
-// topologies go on. It waits for NATS for as long as it takes; invalid credentials are an error, and so is a
-// store of another format (natscluster.OtherFormat).
+// topologies go on. It waits for NATS for as long as it takes; invalid credentials are an error, and so are a
+// store of another format (natscluster.OtherFormat) and a server that does not enforce permissions (natscheck.Bypass).
 func (n *Nimbus) Run(ctx context.Context) error {
 	user, err := n.cfg.Connection.User()
 	if err != nil {
@@ -73,6 +74,9 @@ func (n *Nimbus) Run(ctx context.Context) error {
 	defer func() { endRefusal() }()
 	awaitElection(ctx, js)
 	for ctx.Err() == nil {
+		if err := natscheck.Bypass(nc); err != nil {
+			return err
+		}
 		err := n.lead(ctx, nc, js, events, endRefusal)
 		if err == nil || ctx.Err() != nil {
 			continue
@@ -142,7 +146,7 @@ func (c *complaint) log(to *zap.Logger, what string, err error) {
 func (n *Nimbus) connect(ctx context.Context, user *natscluster.User) (nc *nats.Conn, err error) {
 	permanent := func(err error) bool {
 		return errors.Is(err, natscluster.ErrInsecure) || errors.Is(err, natscluster.ErrCredentials) || errors.Is(err, natscluster.ErrAddress) ||
-			errors.Is(err, cluster.ErrName) || errors.Is(err, nats.ErrAuthorization)
+			errors.Is(err, cluster.ErrName) || errors.Is(err, nats.ErrAuthorization) && user.Key() != ""
 	}
 	var said complaint
 	err = retry.Do(ctx, retry.Policy{

@@ -172,10 +172,10 @@ func handle[Q any](t *term, most int, decide decision[Q]) micro.Handler {
 			return
 		}
 		r := reply{nc: t.nc, to: req.Reply(), log: t.log}
-		if strings.HasPrefix(req.Subject(), t.subjects.API(cluster.View, "")) {
-			r.withholds = !t.cfg.Trust.ReadsState(r.to, req.Headers().Get(natscluster.UserHeader))
-		}
 		who, lane := t.senderOf(req), ""
+		if strings.HasPrefix(req.Subject(), t.subjects.API(cluster.View, "")) {
+			r.withholds = !t.cfg.Trust.ReadsState(who.key(), req.Headers().Get(natscluster.UserHeader))
+		}
 		other := natscluster.OtherRuntime("this command", nats.Header(req.Headers()), "nimbus")
 		if len(who) == 2 && other != nil { // a supervisor is refused when it joins, and so gets no workers
 			r.send(nil, other)

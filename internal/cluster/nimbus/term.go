@@ -230,7 +230,7 @@ func (t *term) takeHeartbeats() {
 // publish keeps events, and logs them.
 func (t *term) publish(events ...cluster.Event) {
 	for _, e := range events {
-		text := withhold.Reveal(e.Text)
+		text := withhold.Values(withhold.Reveal(e.Text))
 		t.log.Info(string(e.Kind), zap.String("instance", string(e.Instance)), zap.String("text", text))
 		t.events.Publish(e)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/askback/askback/internal/cluster/artefact"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/secret"
+	"github.com/askback/askback/internal/transport/localkey"
 )
 
 // keyFiles are the files that may be replaced while the supervisor runs.
@@ -27,6 +28,8 @@ type keyFiles struct {
 	authority *reread.File[[]byte] // nil: Connection.CA names no file
 	sharing   sync.Mutex
 	shared    []byte // what the workers' copy of the authority holds
+
+	local atomic.Value // the localkey.Key that was found last
 }
 
 func (k *keyFiles) open(cfg *Config) (err error) {
@@ -73,6 +76,16 @@ func (s *Supervisor) shareAuthority() (pem []byte, path string) {
 	}
 	k.shared = pem
 	return pem, path
+}
+
+// localKey returns the key of the user's own server, which workers cannot look for. While that server is away, it is
+// the last one.
+func (s *Supervisor) localKey() localkey.Key {
+	if key := localkey.Find(s.nc.ConnectedAddr()); key != "" {
+		s.keys.local.Store(key)
+	}
+	key, _ := s.keys.local.Load().(localkey.Key)
+	return key
 }
 
 // publish replaces a file by one that all users may read, whatever the umask is.

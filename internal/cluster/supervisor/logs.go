@@ -101,7 +101,8 @@ func (l *logService) begin(m micro.Request) error {
 	}
 	l.work.Go(func() {
 		defer func() { <-l.readers }()
-		l.answer(out, &ask, m.Reply(), !l.cfg.Trust.ReadsState(m.Reply(), m.Headers().Get(natscluster.UserHeader)))
+		reads := l.cfg.Trust.ReadsState(natscluster.InboxOwner(m.Reply()), m.Headers().Get(natscluster.UserHeader))
+		l.answer(out, &ask, m.Reply(), !reads)
 	})
 	return nil
 }

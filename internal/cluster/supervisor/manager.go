@@ -287,5 +287,5 @@ func (m slotEnv) Log(text string, err error) {
 		m.log.Warn(text, zap.Error(err))
 		return
 	}
-	m.log.Info(terminal.Line(withhold.Reveal(text)))
+	m.log.Info(terminal.Line(withhold.Values(withhold.Reveal(text))))
 }

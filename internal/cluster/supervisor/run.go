@@ -217,6 +217,7 @@ func (m *workerManager) launch(w *core.Desired, o *cluster.Assignment) ([]byte, 
 		Durability: r.Durability, Runtime: cluster.Runtime, Detection: m.Detection(), StopWait: m.cfg.StopWait,
 	}
 	l.CA, l.CAFile = m.shareAuthority()
+	l.LocalKey = string(m.localKey())
 	if m.login != nil {
 		l.Login = m.login.user()
 	}

@@ -116,7 +116,9 @@ func (s *Supervisor) Run(ctx context.Context) error {
 		}
 		log("limits are set by rlimit", zap.Bool("cgroups", groups != nil), zap.NamedError("because", err))
 	}
-	if err := s.connect(); err != nil {
+	ctx, refuse := context.WithCancelCause(ctx)
+	defer refuse(nil)
+	if err := s.connect(refuse); err != nil {
 		return err
 	}
 	defer natscheck.Close(s.nc)
@@ -125,11 +127,16 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	}
 	s.started = time.Now().Round(0)
 	s.done = make(chan *workerManager)
-	return s.supervise(ctx)
+	err = s.supervise(ctx)
+	if cause := context.Cause(ctx); errors.Is(cause, natscheck.ErrTooOld) {
+		return cause
+	}
+	return err
 }
 
-// connect connects to NATS. A server need not be there: running workers are looked after.
-func (s *Supervisor) connect() (err error) {
+// connect connects to NATS. A server need not be there: running workers are looked after. It calls refuse for a
+// server that does not enforce permissions.
+func (s *Supervisor) connect(refuse func(error)) (err error) {
 	c := &s.cfg.Connection
 	if s.user, err = c.User(); err != nil {
 		return err
@@ -141,7 +148,8 @@ func (s *Supervisor) connect() (err error) {
 			s.cfg.Log.Error("NATS", zap.Error(err))
 		}
 		if err := natscheck.Bypass(nc); err != nil {
-			s.cfg.Log.Warn("the NATS server has a known hole", zap.Error(err))
+			refuse(err)
+			return
 		}
 		s.registerAgain()
 	}

@@ -30,6 +30,7 @@ import (
 	"github.com/askback/askback/internal/task/linger"
 	"github.com/askback/askback/internal/transport/bundlechan"
 	"github.com/askback/askback/internal/transport/localchan"
+	"github.com/askback/askback/internal/transport/localkey"
 	"github.com/askback/askback/internal/transport/natschan"
 	"github.com/askback/askback/internal/transport/natscheck"
 	"github.com/askback/askback/internal/transport/workerchan"
@@ -140,6 +141,7 @@ func newWorker(b *topology.Builder, l *cluster.Launch) (*worker, error) {
 		standbys:     map[msgid.Alias]*standby{},
 		crashed:      map[msgid.Alias]string{},
 	}
+	w.conn.LocalKey = localkey.Key(l.LocalKey)
 	if _, err := natscluster.ReadAuthority(l.CAFile); err == nil {
 		w.conn.CA = l.CAFile
 	}

@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/askback/askback/bolt"
 	causes "github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/base/sizes"
+	"github.com/askback/askback/internal/base/withhold"
 	"github.com/askback/askback/internal/connector/source/reading"
 )
 
@@ -46,14 +48,20 @@ func (x reject) apply(task reading.Task, steps reading.Steps, records string) er
 		remedy := "to go on without such " + records + ", declare DeadLetters[[]byte] or Drop on the source"
 		return bolt.Permanent(&bolt.TupleError{
 			Tuple: fmt.Sprintf("%.200q", x.raw),
-			Err:   causes.WithRemedy(cause, remedy),
+			Err:   causes.WithRemedy(x.redact(cause), remedy),
 		})
 	}
 	if steps.DeadLetters {
 		cause = steps.Blame.Explain(cause)
 	}
-	task.GiveUp(x.raw, cause, steps.Reject != nil && steps.Reject(x.where, x.raw, cause))
+	task.GiveUp(x.raw, x.redact(cause), steps.Reject != nil && steps.Reject(x.where, x.raw, cause))
 	return nil
+}
+
+// redact takes the values of the record out of an error that holds its cause. A dead letter keeps them.
+func (x reject) redact(err error) error {
+	whole := x.cause.Error()
+	return causes.Redacted(err, strings.Replace(err.Error(), whole, withhold.Literals(whole, x.raw), 1))
 }
 
 // The limit of a record may change from one start to the next, and decides what a turn emits. So the

@@ -47,6 +47,14 @@ func (a Address) Check() error {
 	return nil
 }
 
+// URL returns the address with its scheme.
+func (a Address) URL() string {
+	if a.Cert != "" {
+		return "https://" + a.Listen
+	}
+	return "http://" + a.Listen
+}
+
 // Handlers answer the requests that differ between processes.
 type Handlers struct {
 	Ready   http.Handler // /readyz

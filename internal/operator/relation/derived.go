@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/bag"
 	"github.com/askback/askback/internal/operator/timeline"
@@ -238,8 +239,9 @@ func (d *derived) apply(round int64, first bool) {
 
 // errRetracted returns the error for a change that leaves a row with a weight below zero.
 func errRetracted(row string) error {
-	return fmt.Errorf("%s is taken away, and was never added: a function before the step gives other results for the same row. "+
-		"Make it deterministic; the next deploy computes the table anew", row)
+	const text = " is taken away, and was never added: a function before the step gives other results for the same " +
+		"row. Make it deterministic; the next deploy computes the table anew"
+	return failure.Redacted(errors.New(row+text), "a row"+text)
 }
 
 // tagged sets dst to the name of one of a key's bags.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/base/stack"
 	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/operator"
@@ -29,7 +30,7 @@ const (
 func newFault(why error, step string, parts ...[]byte) *Fault {
 	hash := fnv.New128a()
 	fmt.Fprintf(hash, "%q %q", step, parts)
-	f := &Fault{Text: why.Error()}
+	f := &Fault{Text: failure.Reveal(why).Error()}
 	hash.Sum(f.ID[:0])
 	if len(f.Text) > faultText {
 		f.Text = strings.ToValidUTF8(f.Text[:faultText], "") + "…"

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/bag"
 	"github.com/askback/askback/state"
@@ -228,7 +229,8 @@ func (s *grouping) apply(c *changes, first bool) error {
 			return err
 		}
 		if err := s.applyKey(c); err != nil {
-			return fmt.Errorf("group %.200s: %w", fmt.Sprintf("%+v", valueAt(s.Key.Type, s.key)), err)
+			whole := fmt.Errorf("group %.200s: %w", fmt.Sprintf("%+v", valueAt(s.Key.Type, s.key)), err)
+			return failure.Redacted(whole, "a group: "+err.Error())
 		}
 	}
 	if s.Total && first && s.groups.Len() == 0 && !s.x.Failed() {

@@ -153,7 +153,7 @@ func (h *Host) traffic(verb string, args ...string) {
 // command is a command on the host.
 func (h *Host) command(ctx context.Context, argv []string) *exec.Cmd {
 	c := exec.CommandContext(ctx, "ip", append([]string{"netns", "exec", h.space}, argv...)...)
-	c.Env = append(os.Environ(), "TMPDIR="+h.lab.dir)
+	c.Env = append(os.Environ(), "TMPDIR="+h.lab.dir, "XDG_CONFIG_HOME="+h.lab.dir)
 	c.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	return c
 }

@@ -58,6 +58,7 @@ var natsUsers = []string{
 	"internal/cluster/supervisor", "internal/cluster/worker", "internal/cluster/client",
 	"internal/cluster/standin", "cmd", "internal/testkit/natstest", "internal/transport/natscheck", "internal/transport/jsapi",
 	"internal/tests/clustertest/hostile", "internal/compat/scenario", "internal/cluster/election",
+	"internal/transport/localkey",
 	"internal/metrics", "internal/connector/localrun", "internal/bench", "internal/savepoint/natsstore",
 }
 

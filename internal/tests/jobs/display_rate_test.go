@@ -147,7 +147,7 @@ func TestPageShowsRecordsRead(t *testing.T) {
 	awaitMetric(t, health, records, 22*87) // two intervals of the history
 
 	rateIn := func(path, pattern string) int {
-		found := regexp.MustCompile(pattern + `(\d+)/s`).FindStringSubmatch(get(t, server.URL+path))
+		found := regexp.MustCompile(pattern + `(\d+)/s`).FindStringSubmatch(get(t, server.URL+"/"+health.PageKey()+path))
 		if found == nil {
 			return 0
 		}

@@ -24,16 +24,16 @@ func TestPageBelowAPrefix(t *testing.T) {
 	behind := httptest.NewServer(health.Page())
 	defer behind.Close()
 	proxy := httputil.NewSingleHostReverseProxy(must.Get(url.Parse(behind.URL)))
-	browser := browsertest.Start(t)
+	browser, root := browsertest.Start(t), "/debug/job/"+health.PageKey()
 
 	for _, c := range []struct {
 		name, pattern, open string
 		handler             http.Handler
 	}{
-		{"no slash", "/debug/job", "/debug/job", http.StripPrefix("/debug/job", health.Page())},
-		{"slash", "/debug/job/", "/debug/job/", http.StripPrefix("/debug/job/", health.Page())},
-		{"proxy", "/debug/job/", "/debug/job/", http.StripPrefix("/debug/job", proxy)},
-		{"unclean path", "/debug/job/", "/debug/job//", http.StripPrefix("/debug/job", health.Page())},
+		{"no slash", "/debug/job", root, http.StripPrefix("/debug/job", health.Page())},
+		{"slash", "/debug/job/", root + "/", http.StripPrefix("/debug/job/", health.Page())},
+		{"proxy", "/debug/job/", root + "/", http.StripPrefix("/debug/job", proxy)},
+		{"unclean path", "/debug/job/", root + "//", http.StripPrefix("/debug/job", health.Page())},
 	} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if !strings.HasPrefix(r.URL.Path, c.pattern) {
@@ -45,7 +45,7 @@ func TestPageBelowAPrefix(t *testing.T) {
 		tab := browser.Open(server.URL + c.open)
 		works := func(path string) {
 			t.Helper()
-			tab.Until(fmt.Sprintf(`location.pathname === %q`, "/debug/job"+path))
+			tab.Until(fmt.Sprintf(`location.pathname === %q`, root+path))
 			tab.Until(`document.styleSheets[0].cssRules.length > 0 && document.images[0].naturalWidth > 0`)
 			var links []string
 			tab.Eval(`[...document.querySelectorAll("a")].map(a => new URL(a.getAttribute("href"), location).pathname)`, &links)
@@ -75,6 +75,23 @@ func TestPageBelowAPrefix(t *testing.T) {
 			t.Errorf("%s: %v", c.name, complaints)
 		}
 		tab.Go("about:blank")
+	}
+}
+
+func TestPageNeedsItsKey(t *testing.T) {
+	var health askback.Health
+	for _, page := range []http.Handler{health.Page(), health.PageFor(nil)} {
+		server := httptest.NewServer(page)
+		t.Cleanup(server.Close)
+		for path, want := range map[string]int{
+			"/": http.StatusForbidden, "/state/job": http.StatusForbidden, "/" + health.PageKey() + "/": http.StatusOK,
+		} {
+			answer := must.Get(server.Client().Get(server.URL + path))
+			must.Do(t, answer.Body.Close())
+			if answer.StatusCode != want {
+				t.Errorf("%s: status %d, want %d", path, answer.StatusCode, want)
+			}
+		}
 	}
 }
 

@@ -241,14 +241,15 @@ func TestEveryKindOfStep(t *testing.T) {
 		"/state/other/count":                       `404 {"error":`,
 		"/topology/shop?tab=state&step=once&key=x": "is no key of step",
 	} {
-		answer := must.Get(http.Get(server.URL + path))
+		answer := must.Get(http.Get(server.URL + "/" + health.PageKey() + path))
 		if got := fmt.Sprint(answer.StatusCode, " ", string(must.Get(io.ReadAll(answer.Body)))); !strings.Contains(got, want) {
 			t.Errorf("%s: %s, want %s", path, got, want)
 		}
 		must.Do(t, answer.Body.Close())
 	}
 	t.Run("browser", func(t *testing.T) {
-		tab := browsertest.Start(t).Open(server.URL + "/topology/shop?tab=state&step=count&key=" + url.QueryEscape(hostile))
+		home := server.URL + "/" + health.PageKey()
+		tab := browsertest.Start(t).Open(home + "/topology/shop?tab=state&step=count&key=" + url.QueryEscape(hostile))
 		tab.Until(`!document.querySelector("main img") && document.querySelector(".tuples tbody th").textContent === ` + string(must.Get(json.Marshal(shownHostile))))
 		tab.Eval(`(f => { f.step.value = "clerk"; f.key.value = "a"; f.requestSubmit() })(document.getElementById("lookup-form"))`, nil)
 		tab.Until(`document.querySelector(".tuples")?.textContent.includes("2026-03-29T11:01:10Z")`)

@@ -64,7 +64,7 @@ func TestSavepointFromThePage(t *testing.T) {
 	page := httptest.NewServer(health.Page())
 	defer page.Close()
 	j.until = func() bool {
-		answer := must.Get(page.Client().PostForm(page.URL+"/do/savepoint/job", nil))
+		answer := must.Get(page.Client().PostForm(page.URL+"/"+health.PageKey()+"/do/savepoint/job", nil))
 		defer answer.Body.Close()
 		if err := os.WriteFile(file, must.Get(io.ReadAll(answer.Body)), 0o600); err != nil {
 			t.Error(err)

@@ -36,7 +36,7 @@ func Example_failure() {
 		stream.Update(sums, "print", func(e *stream.Entry[string, int]) { fmt.Println(e.Key, e.Value) })
 		_, err := askback.Run(context.Background(), t, askback.WithDir(dir))
 		if failed := (*bolt.TupleError)(nil); errors.As(err, &failed) {
-			fmt.Println(failed)
+			fmt.Println(failed.Verbose())
 		} else if err != nil {
 			log.Fatal(err)
 		}

@@ -59,8 +59,9 @@ func TestGuestOfAService(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	for prefix, want := range map[string]int{"/debug": http.StatusOK, "/admin": http.StatusForbidden} {
-		answer := must.Get(server.Client().Get(server.URL + prefix + "/orders/topology/orders"))
+	path := "/debug/orders/" + health.PageKey() + "/"
+	for prefix, want := range map[string]int{path: http.StatusOK, "/admin/orders/": http.StatusForbidden} {
+		answer := must.Get(server.Client().Get(server.URL + prefix + "topology/orders"))
 		must.Do(t, answer.Body.Close())
 		if answer.StatusCode != want {
 			t.Errorf("%s: status %d, want %d", prefix, answer.StatusCode, want)

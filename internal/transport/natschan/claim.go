@@ -12,6 +12,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/askback/askback/internal/transport/localkey"
 	"github.com/askback/askback/internal/transport/natscheck"
 )
 
@@ -87,7 +88,7 @@ func NewClaim(cfg Config) (*Claim, error) {
 	opts := append(cfg.connectOptions("claim"), nats.NoEcho(), nats.ClosedHandler(func(*nats.Conn) { close(c.closed) }),
 		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})) // the default prints; ask looks for denials
 	var err error
-	if c.nc, err = nats.Connect(cfg.URL, opts...); err != nil {
+	if c.nc, err = nats.Connect(cfg.URL, append(opts, localkey.Auto)...); err != nil {
 		return nil, cfg.refused("claim", err)
 	}
 	if err := c.ask(c.subject, cfg.Topology); err != nil {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/askback/askback/channel"
 	"github.com/askback/askback/internal/transport"
+	"github.com/askback/askback/internal/transport/localkey"
 	"github.com/askback/askback/internal/transport/natscheck"
 	"github.com/askback/askback/msgid"
 )
@@ -134,7 +135,8 @@ func (c *Config) where() string {
 // refused returns the error of a connection that could not be made.
 func (c *Config) refused(name string, err error) error {
 	if errors.Is(err, nats.ErrAuthorization) && c.Creds == "" {
-		err = fmt.Errorf("%w; name a credentials file (--creds), or correct the user in the URL", err)
+		err = fmt.Errorf("%w; name a credentials file (--creds), or correct the user in the URL; "+
+			"\"askback server\" admits only the user who has started it", err)
 	}
 	return fmt.Errorf("%w: %s connection to %s: %w", ErrConnect, name, c.where(), natscheck.Refusal(c.URL, err))
 }
@@ -168,7 +170,7 @@ func (t *Transport) connect(cfg *Config, name string) (*link, error) {
 		url, opts = cfg.preferred(), append(opts, nats.DontRandomize(), nats.SetCustomDialer(new(hastyDialer)))
 	}
 	var err error
-	if l.Conn, err = nats.Connect(url, opts...); err != nil {
+	if l.Conn, err = nats.Connect(url, append(opts, localkey.Auto)...); err != nil {
 		return nil, cfg.refused(name, err)
 	}
 	if err = natscheck.Version(l.Conn); err != nil {

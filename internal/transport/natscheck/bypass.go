@@ -27,8 +27,8 @@ var bypasses = []bypass{
 // sound names the releases that have none of the bypasses.
 const sound = "2.14.10 or a later 2.14, or by 2.15.3 or newer"
 
-// Bypass returns a warning if the server asks for credentials, and its version is known not to enforce all
-// permissions; else nil. Such a server works, so this is no reason to refuse it.
+// Bypass returns ErrTooOld if the server asks for credentials, and its version is known not to enforce all
+// permissions; else nil. The roles of a secured cluster rest on these.
 func Bypass(nc *nats.Conn) error {
 	version := nc.ConnectedServerVersion()
 	var r release
@@ -38,8 +38,8 @@ func Bypass(nc *nats.Conn) error {
 	}
 	for _, b := range bypasses {
 		if b.affects(r) {
-			return fmt.Errorf("%s has version %.40s, in which a user can get around permissions %s; "+
-				"replace it by %s", Redact(nc.ConnectedUrl()), version, b.how, sound)
+			return fmt.Errorf("%w: %s has version %.40s, in which a user can get around permissions %s; "+
+				"replace it by %s", ErrTooOld, Redact(nc.ConnectedUrl()), version, b.how, sound)
 		}
 	}
 	return nil

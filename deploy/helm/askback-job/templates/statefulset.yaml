@@ -81,7 +81,18 @@ spec:
             {{- range .Values.args }}
             - {{ quote . }}
             {{- end }}
-          {{- range $key := list "env" "envFrom" "resources" }}
+          {{- if or .Values.ui.enabled .Values.env }}
+          env:
+            {{- with .Values.env }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+            {{- if .Values.ui.enabled }}
+            - name: ASKBACK_UI_KEY
+              valueFrom:
+                secretKeyRef: {name: {{ printf "%s-ui" (include "askback-job.name" .) | quote }}, key: key}
+            {{- end }}
+          {{- end }}
+          {{- range $key := list "envFrom" "resources" }}
           {{- with get $.Values $key }}
           {{- dict $key . | toYaml | nindent 10 }}
           {{- end }}

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/eventtime"
 )
 
@@ -96,7 +97,7 @@ type Steps struct {
 
 // Reason returns the reason of a dead letter: valid UTF-8 of at most 1 KiB.
 func Reason(cause error) string {
-	text := strings.ToValidUTF8(cause.Error(), "\ufffd")
+	text := strings.ToValidUTF8(failure.Reveal(cause).Error(), "\ufffd")
 	return strings.ToValidUTF8(text[:min(len(text), 1<<10)], "")
 }
 

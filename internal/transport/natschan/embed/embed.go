@@ -48,6 +48,8 @@ type Options struct {
 	// Listen is the TCP address for clients, "127.0.0.1:4222". Port 0 takes a free one; see URL. "" does not
 	// listen: only this process can connect, by InProcess.
 	Listen string
+	// ClientKey is the public NKey with which clients of Listen must sign the nonce; "" admits all.
+	ClientKey string
 	// StoreLimit bounds the store in bytes. When it is reached, publishes to streams fail. 0: the disk is the limit; the
 	// server's own default, three quarters of the space that is free at its start, would hold after more was made free.
 	StoreLimit int64
@@ -255,6 +257,9 @@ func (s *Server) run() error {
 	}
 	if opts.MaxPayload < 0 || opts.MaxPayload > server.MAX_PENDING_SIZE {
 		return fmt.Errorf("%w: MaxPayload of %d bytes: want 0 to %d", ErrStart, opts.MaxPayload, server.MAX_PENDING_SIZE)
+	}
+	if opts.ClientKey != "" {
+		o.CustomClientAuthentication, o.AlwaysEnableNonce = clientKey(opts.ClientKey), true
 	}
 	if err := setListen(o, opts.Listen); err != nil {
 		return err
