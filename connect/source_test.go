@@ -144,7 +144,8 @@ func TestRecordThatCannotBeDecoded(t *testing.T) {
 	good := []tick{{"a", 1}, {"a", 3}}
 
 	_, _, _, err := run(func(stream.Stream[tick]) {})
-	if !errors.As(err, new(*bolt.TupleError)) || !strings.Contains(err.Error(), `"two"`) || !strings.Contains(err.Error(), "a@1: no number") {
+	failed, ok := errors.AsType[*bolt.TupleError](err)
+	if !ok || !strings.Contains(failed.Tuple, `"two"`) || !strings.Contains(err.Error(), "a@1: no number") {
 		t.Errorf("without a policy: %v", err)
 	}
 

@@ -50,7 +50,7 @@ func TestFollowBadRowHoldsResultsUntilItIsCorrected(t *testing.T) {
 	if got := v.rounds(); !slices.Equal(got, []string{"1 10;2 20", "1 11;2 20", "1 12;2 22"}) {
 		t.Errorf("the rounds are %q", got)
 	}
-	if said := w.said.String(); strings.Contains(said, "with key (1)") {
+	if said := w.problems.String(); strings.Contains(said, "with key (1)") {
 		t.Errorf("a value that was never committed has raised an alert:\n%s", said)
 	}
 }

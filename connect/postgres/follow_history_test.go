@@ -26,7 +26,8 @@ func (w *world) begin(statement string) *sql.Tx {
 
 func (j *job) says(text string) {
 	j.Helper()
-	j.until(func() string { return differs(fmt.Sprint(strings.Contains(j.said.String(), text)), "true") })
+	told := func() bool { return strings.Contains(j.said.String()+j.problems.String(), text) }
+	j.until(func() string { return differs(fmt.Sprint(told()), "true") })
 }
 
 // The files of the server are put back with the slot, and its new log passes the job's position.

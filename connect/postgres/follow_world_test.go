@@ -17,6 +17,7 @@ import (
 
 	"github.com/askback/askback"
 	"github.com/askback/askback/connect/postgres"
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/pgtest"
 	"github.com/askback/askback/stream"
@@ -31,6 +32,8 @@ type world struct {
 	config postgres.FollowConfig
 	dir    string
 	said   said
+	// problems has the texts of the jobs' problems. Unlike the log, they quote keys.
+	problems said
 }
 
 func newWorld(t *testing.T, schema string, settings ...string) *world {
@@ -104,6 +107,14 @@ func (w *world) startAll(declare func(*stream.Topology, *postgres.Database), opt
 	j.cancel, j.kill = cancel, func() { cancel(); <-j.done }
 	options = append(options, askback.WithDrain(drain, time.Minute), askback.WithSnapshotEvery(200*time.Millisecond),
 		askback.WithLogger(slog.New(slog.NewTextHandler(&w.said, &slog.HandlerOptions{Level: slog.LevelWarn}))))
+	note := askback.OnProgress(func(p askback.Progress) {
+		for _, problem := range p.Problems() {
+			if !strings.Contains(w.problems.String(), problem.Text) {
+				fmt.Fprintln(&w.problems, problem.Text)
+			}
+		}
+	})
+	options = append([]askback.Option{note}, options...)
 	if w.dir != "" {
 		options = append(options, askback.WithDir(w.dir))
 	}
@@ -166,7 +177,7 @@ func (j *job) fails(with ...string) string {
 		j.Fatalf("the job goes on, want a failure with %q\n%.3000s", with, &j.said)
 	}
 	for _, text := range with {
-		if !strings.Contains(fmt.Sprint(j.err), text) {
+		if !strings.Contains(fmt.Sprint(failure.Reveal(j.err)), text) {
 			j.Fatalf("the job has ended with: %v\nwant %q", j.err, text)
 		}
 	}
