@@ -9,10 +9,10 @@ import (
 func TestConstantsHaveTheirWords(t *testing.T) {
 	got := fmt.Sprint(Starting, Running, Restoring, Finishing, Complete, Restarting, Failed,
 		Disconnected, Reconnected, SlowConsumer, Denied, Foreign, ConnectionError, Closed,
-		StoreFailed, StoreBack, UnsavedState, Undrained, Notice, StateMoves, Saved, NotSaved, NotSaved+1)
+		StoreFailed, StoreBack, Undrained, Notice, StateMoves, Saved, NotSaved, NotSaved+1)
 	const want = "starting running restoring finishing complete restarting FAILED " +
 		"disconnected reconnected slow consumer denied foreign message failed closed " +
-		"failed takes writes again unsaved state? not drained notice moves saved not saved event(16)"
+		"failed takes writes again not drained notice moves saved not saved event(15)"
 	if got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}

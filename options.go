@@ -138,6 +138,10 @@ func WithMaxPayload(bytes int) Option { return func(c *config) { c.run.MaxPayloa
 // one counts as one that cannot be decoded, so Drop and DeadLetters apply; a webhook refuses it. A limit that is given
 // to one source, such as MaxRecord of files, holds in its place. It also counts in a cluster. Without it, only their
 // formats limit the records of Kafka and JetStream.
+//
+// A task holds several copies of a value, and a snapshot may hold one for each channel. A record that hides where the
+// next one begins fails the job in spite of a policy: one above 64 MiB in a binary file, an oversized JSON value that
+// lacks a quote or a bracket, or a Kafka batch above 100 MiB.
 func WithMaxRecord(bytes int) Option { return func(c *config) { c.run.MaxRecord = bytes } }
 
 // WithLogger sets where the run logs, with its connectors and formats. Without it the runtime logs nowhere, but

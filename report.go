@@ -251,9 +251,6 @@ const (
 	StoreFailed
 	// StoreBack: the store takes writes again.
 	StoreBack
-	// UnsavedState: a field of an operator changes, and no snapshot holds it. Err asks whether it is state, and has the
-	// remedies. Reported once for each field.
-	UnsavedState
 	// Undrained: another program wrote the log, and did not drain it. This one goes on, since it has repeated all that the
 	// log can check; Err says what it cannot.
 	Undrained

@@ -36,8 +36,9 @@ type Emitter = tuple.Emitter
 // processed. The output of the call is taken back and the tuple is tried again by the operator's retries. After that the
 // topology fails with a *TupleError, unless the operator declares another policy (topology.Node's DeadLetter and Drop). At
 // a panic the task is restarted and tries the tuple once more; at the second one the topology fails, unless the policy
-// includes panics (IncludePanics). An error from any other method restarts the task, by its topology.RestartPolicy. An error made by Outage is not the tuple's: the task is restarted and consumes the tuple again. A change of
-// state that the failed call made is not taken back: change state last.
+// includes panics (IncludePanics). An error from any other method restarts the task, by its topology.RestartPolicy. An
+// error made by Outage is not the tuple's: the task is restarted and consumes the tuple again. The changes of state
+// that a failed call has made are taken back too; see the package's comment.
 //
 // A call may emit any number of tuples. Beyond 4 MiB they leave while it runs, and Emit waits for the targets, or fails
 // if the task is stopped. If the call then fails, that output stays. Execute under retries or a policy holds all its output

@@ -40,8 +40,12 @@
 //  4. Snapshot between two of those calls; Commit when that snapshot is durable, before the next Snapshot.
 //  5. Close, if it is an io.Closer, when the task ends or is killed, whatever happened: it may be that Prepare failed.
 //
-// A plain field that changes from snapshot to snapshot, of a bolt that has neither state nor a snapshot of its own, is reported
-// once, since a restored task begins with its zero value. The tag `askback:"transient"` declares that this is right.
+// If a call fails and the task goes on under an error policy, the call's changes of state are undone. For that a
+// Snapshotter that emits and is no Committer is asked for a Snapshot before each call, and may get it back by Restore.
+// Once that is larger than 4 KiB, each failure restarts the task instead.
+//
+// A restored task begins with the zero value of each plain field. So a task fails if a bolt that is no Snapshotter
+// counts or collects in one. The tag `askback:"transient"` declares that the field may be lost.
 //
 // Caveats: see the duties of a bolt at Bolt, above all determinism. An effect outside that is neither repeatable
 // nor a Committer's happens at least once.

@@ -340,10 +340,10 @@ func (c *chain) Problems() []error { return slices.Clone(c.problems) }
 // KeepsState reports whether a step does. The chain's own counts are no state.
 func (c *chain) KeepsState() bool { return slices.ContainsFunc(c.parts, (*part).keepsState) }
 
-// Unsaved calls yield for each step that has neither keyed state nor a snapshot.
+// Unsaved calls yield for each step that has no snapshot of its own.
 func (c *chain) Unsaved(yield func(step string, part any)) {
 	for _, p := range c.parts {
-		if !p.keepsState() {
+		if _, saves := p.bolt.(Snapshotter); !saves {
 			yield(p.name, p.bolt)
 		}
 	}

@@ -381,8 +381,6 @@ func (s *story) event(e askback.Event) {
 		}
 	case askback.Undrained:
 		s.line("log", "%v: %v", e.Kind, e.Err)
-	case askback.UnsavedState:
-		s.warn("%v", e)
 	default:
 		s.line("transport", "%v", e)
 	}

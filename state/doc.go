@@ -25,7 +25,7 @@
 // It needs to do nothing else: the state survives the task. A restored task opens all maps that its snapshot holds, in Prepare,
 // or it fails: no state is dropped because a map was renamed.
 //
-// A rescale moves each entry to the task that gets the tuples which made it; see docs/state.md.
+// A rescale moves each entry to the task that gets the tuples which made it; see docs/lifecycle.md.
 //
 // A store is in memory, unless its operator declares OnDisk: see package state/disk. Maps behave the same in both.
 //
@@ -37,11 +37,10 @@
 //
 // # What the owner of a map must heed
 //
-//   - A pointer that At or Entry returned is valid until the next call on the map, and not after the bolt's method
-//     has returned.
-//   - Values that hold pointers, slices or maps are changed through At or Entry only. A change
-//     made in another way is neither marked as changed nor protected from change while a snapshot is being encoded.
-//     A task audits a sample of the calls, and warns of such a change (docs/state.md).
+//   - A pointer from At or Entry, and the slices, maps and pointers in a value from Get or All, lead to the entry
+//     itself. A change through them is saved. They are valid until the key is deleted or the bolt's method returns, so
+//     keep none of them in a field. On disk they are valid for the last 16 uses of the map.
+//   - If a call fails under an error policy, its changes are undone. For that each value that it uses is copied first.
 //   - A value is stored whole when it changes. Many small entries are better than few large ones.
 //   - A value is stored with the names of its fields, so its type may gain fields, and have them in another order: an
 //     old value has zero in a field that was not there. The width of integers may change, but int, uint and
@@ -49,20 +48,21 @@
 //     A type with MarshalBinary or a registered codec looks after its versions itself.
 //   - A stored field that the type lacks, has as another kind, or is too narrow for, is an error (ErrKind) that
 //     names it. Keep the field as it was. Or keep opening the map with its old types, even when it is empty, open a
-//     second one under a new name, and move the entries. docs/state.md lists the changes.
+//     second one under a new name, and move the entries. docs/lifecycle.md lists the changes.
 //
 // # Types of values
 //
 // A value comes back from a snapshot as it was. Every type that travels between the steps of package stream can be stored,
 // by the same codec: times keep their zones, nil differs from empty, and a struct that embeds a time keeps its other
-// fields. docs/values.md lists the types. State takes some more:
+// fields. docs/guides/state.md lists the types. State takes some more:
 //
 //   - fields that are not exported, in a value that has only numbers, texts, truth values, and arrays, slices and structs of these;
 //   - embedded pointers, pointers to pointers, and values of any depth and size;
-//   - types with the methods of github.com/vmihailenco/msgpack. Its tags name fields, and `msgpack:"-"` leaves one out.
+//   - types with the methods of github.com/vmihailenco/msgpack. Its tags name fields, and `msgpack:"-"` leaves one out
+//     if it also has the tag `askback:"transient"`.
 //
-// A field with the tag `askback:"-"` is stored if it can be. A map whose keys are told apart by pointers gives a
-// warning, and fails a restore that meets an entry of it.
+// A field with the tag `askback:"-"` is stored if it can be. Open refuses a Go map whose keys are told apart by
+// pointers.
 // A Map does not copy what a value refers to: copy the bytes of a tuple before you store them.
 //
 // # What the owner of a store must do

@@ -38,7 +38,7 @@ func storeOf(o Opener) *keyed.Store {
 
 // At returns the value of a text key, given as bytes, and makes an entry of the zero value if there is none. An
 // entry that exists is found without allocating. The entry counts as changed. The pointer is valid until the
-// next call on the map or its store.
+// bolt's method returns; see the package's comment.
 //
 // At is for maps with text keys. On any other it panics: integer keys go to Entry.
 func (m *Map[K, V]) At(key []byte) *V { return (*V)((*keyed.Map)(m).At(key)) }
@@ -86,8 +86,8 @@ func (m *Map[K, V]) EntryEach(keys []K) iter.Seq2[int, *V] {
 	}
 }
 
-// Get returns the value of k, and whether there is one. It is for reading: the value must not be changed
-// through pointers, slices or maps that it holds.
+// Get returns the value of k, and whether there is one. If the value has slices, maps or pointers, the entry counts as
+// changed, so that a change through them is saved.
 func (m *Map[K, V]) Get(k K) (v V, ok bool) {
 	if p := (*keyed.Map)(m).Get((*keyed.Map)(m).Probe(unsafe.Pointer(&k))); p != nil {
 		return *(*V)(p), true

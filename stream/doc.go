@@ -64,9 +64,17 @@
 //
 // Between operators a value travels as a tuple: the exported fields of a struct by name, or one field "value". Types
 // that cannot be encoded are reported when the topology is built, with the path to the field and the remedy. A function
-// cannot tell whether a value was fused, sent, kept, joined or restored; docs/values.md has the types and the
+// cannot tell whether a value was fused, sent, kept, joined or restored; docs/guides/state.md has the types and the
 // exceptions. A []byte in a value is a view, valid during the call. Steps that keep values copy it, and so does a
 // Process whose State holds []byte.
+//
+// A fused step gets a deep copy of a value that another branch reads, or that a FlatMap or a step with state has
+// emitted. A field with the tag `askback:"-"` is shared, and so is a client or another struct with a lock. A channel
+// turns two pointers to one value into two values, and drops the monotonic clock reading of a time.
+//
+// An any can hold nil, a bool, a string, a number, a json.Number, a time or a duration; map[string]any, []any and
+// []map[string]any; and slices and maps by string of string, int, int64 or float64. Anything else fails when it is
+// sent or stored. An any cannot be a key.
 //
 // # Failures
 //
@@ -80,7 +88,7 @@
 //
 // After a drain, state moves to any changed program by the names of its steps, and new steps begin empty. The state
 // of a removed step stays dormant. Other state that the program cannot take stops the start, until
-// askback.WithDropState or WithRenameState names it, or Convert reads it; docs/state.md has the cases.
+// askback.WithDropState or WithRenameState names it, or Convert reads it; docs/lifecycle.md has the cases.
 // The program prints what it has kept, added and dropped.
 //
 // A log that is not drained needs a plan of the version that it names; --plan prints it. Another plan is refused with

@@ -38,6 +38,7 @@ type node struct {
 	policies         []topology.ErrorPolicy
 	panics           bool // the policy includes them
 	guarded          bool // it applies the policy itself; see planGuard
+	piecemeal        bool // it is a FlatMap
 	restart          topology.RestartPolicy
 	disk             *state.Disk
 	standby          bool

@@ -1,7 +1,6 @@
 package stream
 
 import (
-	"context"
 	"slices"
 
 	"github.com/askback/askback/internal/operator"
@@ -54,21 +53,48 @@ func (n *node) part(x site) *operator.Part {
 	return p
 }
 
-// holding returns the function of a TryFlatMap as one that passes values on only if it succeeds.
-func holding[T, U any](f func(context.Context, T, func(U)) error, detach func(operator.Ref)) func(context.Context, T, func(U)) error {
-	var held []U
-	hold := func(u U) {
-		if held = append(held, u); detach != nil {
-			detach(operator.RefTo(&held[len(held)-1]))
+// A holder keeps the values of one call of a FlatMap, and passes them on only if the call succeeds.
+type holder struct {
+	x      site
+	typ    *operator.Type
+	to     operator.Push
+	values []operator.Ref // their memory is used again
+	n      int
+}
+
+func newHolder(x site, typ *operator.Type, to operator.Push) *holder {
+	return &holder{x: x, typ: typ, to: to}
+}
+
+// port returns the push that holds a value. It takes a copy, since the function may go on to change it.
+func (h *holder) port() operator.Push {
+	clone, detach := h.typ.Clone(), h.typ.Detach()
+	return operator.Push{At: func(v operator.Ref) {
+		if h.n == len(h.values) {
+			h.values = append(h.values, h.typ.Make())
 		}
-	}
-	return func(ctx context.Context, v T, out func(U)) error {
-		err := f(ctx, v, hold)
-		for i := 0; err == nil && i < len(held); i++ {
-			out(held[i])
+		own := h.values[h.n]
+		h.n++
+		h.typ.Set(own, v)
+		if clone != nil && h.x.Rules().CopiesForFusedSteps() {
+			clone(own)
+		} else if detach != nil {
+			detach(own)
 		}
-		clear(held)
-		held = held[:0]
-		return err
+	}}
+}
+
+// begin begins a call, and drops what a panic has left. Earlier rules passed that on with the values of this call.
+func (h *holder) begin() {
+	if h.x.Rules().UndoesFailedCalls() {
+		h.n = 0
 	}
+}
+
+// end ends the call, and passes its values on if it has succeeded.
+func (h *holder) end(succeeded bool) {
+	for i := 0; succeeded && i < h.n; i++ {
+		h.to.At(h.values[i])
+	}
+	h.n = 0
 }

@@ -31,9 +31,12 @@ func (c *compiler) checkKept(n *node) {
 	if n.kept.typ == nil || n.combines {
 		return
 	}
-	_, err := operator.OpenMap(state.NewStore(), "check", n.kept.typ)
+	_, err := operator.OpenMap(state.NewStore().Within("step"), "check", n.kept.typ)
 	if reason, ok := errors.AsType[*codec.TypeError](err); ok {
 		c.reject(n.name, "its accumulator cannot be kept: %v", reason)
+	}
+	if whole, err := codec.WholeFor(n.kept.typ); err == nil && whole.Loss() != nil {
+		c.refuse(n, "its state cannot be restored: %v", whole.Loss())
 	}
 }
 

@@ -30,6 +30,10 @@ func (g *grouped) port(typ *operator.Type) port {
 // form of its own such as a UUID, a netip.Addr or a *big.Int, or an array or a struct of these. Equal instants are one key,
 // which comes back in UTC. F must be deterministic and cheap: it is called where a value is sent and where it arrives. A
 // []byte that it returns may be part of its argument.
+//
+// A pointer stands for its value, and nil is a key of its own. All NaNs are one key, and so are -0 and 0, nil and empty
+// bytes, both forms of a net.IP, equal big numbers, and the decimals 1.5 and 1.50. Other types with methods or a codec
+// compare by their bytes. Distinct compares values by the same rules.
 func KeyBy[K, T any](in Stream[T], f func(T) K) Keyed[K, T] {
 	return Keyed[K, T]{in.t.keyBy(in.from, operator.KeyBy(f), f != nil)}
 }

@@ -39,6 +39,7 @@ func (c *compiler) lowerStep(o *chain, n *node) operator.Step {
 		Small: n.small, Detaches: n.kept.holdsViews(), DropsLate: n.dropsLate, Lateness: n.lateness, Conversions: n.conversions(),
 	}
 	s.Followed, s.Plain = c.followed[n], n.plain
+	s.Reuse, s.Piecemeal = n.reuse(), n.piecemeal
 	s.Passes = n.assigns || n.filter != nil
 	if !n.nondeterministic && !n.hasPolicy() {
 		s.Keeps = n.filter
@@ -60,6 +61,18 @@ func (c *compiler) lowerStep(o *chain, n *node) operator.Step {
 		s.Outputs = append(s.Outputs, lowered)
 	}
 	return s
+}
+
+// reuse tells whether the step goes on using the values that it has emitted.
+func (n *node) reuse() operator.Reuse {
+	switch {
+	case n.piecemeal:
+		return operator.ReusesBuffers
+	case n.assigns || n.combines || n.table != nil || n.state.Running: // the last copies its results itself
+	case n.keeps && n.kind == step:
+		return operator.ReusesState
+	}
+	return operator.NoReuse
 }
 
 // label tells an output from the others of its step. Savepoints store it.

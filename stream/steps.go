@@ -54,9 +54,8 @@ func Map[T, U any](in Stream[T], name string, f func(T) U) Stream[U] {
 }
 
 // Update returns the stream of the values as f has changed them. It is Map for large values: a struct of more than four words
-// is copied at each call that takes or returns it, which costs more than most functions do. F may set the fields of v. The
-// bytes of a []byte and other memory that these refer to belong to other steps as well. F must not keep v; its other duties are those
-// of Map's function.
+// is copied at each call that takes or returns it, which costs more than most functions do. F may change the fields of
+// v, and what they refer to: no other step sees that. F must not keep v; its other duties are those of Map's function.
 func Update[T any](in Stream[T], name string, f func(v *T)) Stream[T] {
 	n := in.t.reader(name, step, in.from, operator.TypeOf[T](), f != nil)
 	out := n.computes(n.ports[0].typ)
@@ -121,10 +120,28 @@ func Filter[T any](in Stream[T], name string, keep func(T) bool) Stream[T] {
 func FlatMap[T, U any](in Stream[T], name string, f func(v T, out func(U))) Stream[U] {
 	n := in.t.reader(name, step, in.from, operator.TypeOf[T](), f != nil)
 	out := n.computes(operator.TypeOf[U]())
+	n.piecemeal = true
 	n.make = func(x site) *operator.Part {
-		next := operator.ByValue[U](x.push(out))
-		p := operator.InPlace(func(v *T) { f(*v, next) })
-		p.Of = func(v T) { f(v, next) }
+		to := x.push(out)
+		next, held := operator.ByValue[U](to), newHolder(x, out.typ, to)
+		hold := operator.ByValue[U](held.port())
+		of := func(v T) {
+			if !x.Holds() {
+				f(v, next)
+				return
+			}
+			held.begin()
+			f(v, hold)
+			held.end(true)
+		}
+		p := operator.InPlace(func(v *T) {
+			if x.Holds() {
+				of(*v)
+				return
+			}
+			f(*v, next)
+		})
+		p.Of = of
 		return stateless(p)
 	}
 	return streamOf[U](out)
@@ -134,17 +151,25 @@ func FlatMap[T, U any](in Stream[T], name string, f func(v T, out func(U))) Stre
 func TryFlatMap[T, U any](in Stream[T], name string, f func(ctx context.Context, v T, out func(U)) error) Stream[U] {
 	n := in.t.reader(name, step, in.from, operator.TypeOf[T](), f != nil)
 	out := n.computes(operator.TypeOf[U]())
+	n.piecemeal = true
 	n.make = func(x site) *operator.Part {
-		next := operator.ByValue[U](x.push(out))
-		f := f
-		if n.guarded {
-			f = holding(f, out.typ.Detach())
-		}
+		to := x.push(out)
+		next, held := operator.ByValue[U](to), newHolder(x, out.typ, to)
+		hold := operator.ByValue[U](held.port())
 		return stateless(operator.InPlace(func(v *T) {
 			if x.Failed() {
 				return
 			}
-			if err := f(x.Context(), *v, next); err != nil {
+			emit, holds := next, n.guarded || x.Holds()
+			if holds {
+				emit = hold
+				held.begin()
+			}
+			err := f(x.Context(), *v, emit)
+			if holds {
+				held.end(err == nil)
+			}
+			if err != nil {
 				x.FailValue(err, n.ports[0].typ, operator.RefTo(v))
 			}
 		}))

@@ -11,7 +11,7 @@
 //
 // # The nouns
 //
-//   - A Table is a bag of rows. Rows are equal if their encodings are; see docs/values.md.
+//   - A Table is a bag of rows. Rows are equal if their encodings are; see stream.KeyBy.
 //   - A base table has one row for each key, and is made from a stream: by Latest, by Load, or by
 //     From a Log. A connector may do that.
 //   - A derived table is computed from others: by Map, Filter, FlatMap, Join, Compare, Union,

@@ -21,7 +21,7 @@ The earlier files are gone some seconds after the command has ended. With --dir 
 runs by itself with that --dir. That reads no input until it has loaded its state again, and the files are gone when the
 command ends. Ctrl-C does not end a scrub.
 
-Savepoint files, backups, the input and the output stay as they are. "Erasing a key" in docs/state.md has the rest.`
+Savepoint files, backups, the input and the output stay as they are. "Erasing a key" in docs/lifecycle.md has the rest.`
 
 func scrubCommand() *cobra.Command {
 	var c clientFlags

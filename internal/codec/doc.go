@@ -11,8 +11,8 @@
 //	r, err := c.Bind(input.Fields())                 // once for each input
 //	err = r.Decode(t, unsafe.Pointer(&word))         // for each tuple
 //
-// A value that [Exact] wrote comes back as it was; docs/values.md lists the exceptions. [For] and [WithOffsets] write the
-// bytes of formats 1 and 2, for the replay of their logs. The readers of each form take the bytes of all three.
+// A value that [Exact] wrote comes back as it was; package stream lists the exceptions. [For] and [WithOffsets] write
+// the bytes of formats 1 and 2, for the replay of their logs. The readers of each form take the bytes of all three.
 //
 // # Types
 //

@@ -322,20 +322,3 @@ func TestOfferedLocation(t *testing.T) {
 		t.Errorf("%v has another location", got)
 	}
 }
-
-// A new process cannot find the location that the program loads for itself.
-func TestWarningOfZonesInKeptKeys(t *testing.T) {
-	type day struct{ At time.Time }
-	whole, lima := must.Get(WholeFor(reflect.TypeFor[map[day]int]())), must.Get(time.LoadLocation("America/Lima"))
-	RegisterLocation(lima)
-	for loc, want := range map[*time.Location]bool{
-		time.UTC: false, time.Local: false, time.FixedZone("", 7200): false, lima: false,
-		must.Get(time.LoadLocation("Africa/Cairo")): true, time.FixedZone("own", 7200): true,
-	} {
-		warnedOfKeys.Store(false)
-		must.Get(whole.Append(nil, unsafe.Pointer(&map[day]int{{time.Unix(0, 0).In(loc)}: 1})))
-		if got := warnedOfKeys.Load(); got != want {
-			t.Errorf("%q: warned: %v", loc, got)
-		}
-	}
-}

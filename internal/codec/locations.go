@@ -1,13 +1,10 @@
 package codec
 
 import (
-	"reflect"
-	"sync"
 	"sync/atomic"
 	"time"
 	"unsafe"
 
-	"github.com/askback/askback/internal/base/guest"
 	"github.com/askback/askback/tuple"
 )
 
@@ -43,7 +40,6 @@ func ReopenLocations() { era.Add(1) }
 
 // RegisterLocation makes readers give this location to the times of its zone.
 func RegisterLocation(loc *time.Location) {
-	declared.Store(loc.String(), true)
 	t := time.Unix(0, 0).In(loc)
 	if isUTC(t) {
 		return
@@ -60,45 +56,7 @@ func RegisterLocation(loc *time.Location) {
 
 // OfferLocation makes readers give this location to the times of its zone, unless they have one already.
 func OfferLocation(loc *time.Location) {
-	declared.Store(loc.String(), true)
 	_, _ = writeZoned(nil, unsafe.Pointer(new(time.Unix(0, 0).In(loc))))
-}
-
-// declared holds the names of the locations that were registered or offered. The next process will know them before it restores.
-var declared sync.Map
-
-var warnedOfKeys atomic.Bool
-
-// warningOfZones returns the coder of the keys of a map in state, so that it warns of a time whose location would have
-// another address in the next process. That is no error: nothing goes wrong if all such times come through a channel.
-func warningOfZones(t reflect.Type, key *coder) *coder {
-	var id Identity
-	if id.visit(t.Key(), 0, false); id.Times == nil {
-		return key
-	}
-	c := *key
-	c.write = func(dst []byte, p unsafe.Pointer) ([]byte, error) {
-		for _, offset := range id.Times {
-			if when := *(*time.Time)(unsafe.Add(p, offset)); !warnedOfKeys.Load() && !keepsAddress(when) && !warnedOfKeys.Swap(true) {
-				guest.WarnAll("a Go map in state has times in a zone as its keys, and after a restart the program's "+
-					"own times in that zone may not find them: "+
-					"call stream.RegisterLocation, or use t.UTC() or a text as the key",
-					"type", t.String(), "time", when)
-			}
-		}
-		return key.write(dst, p)
-	}
-	return &c
-}
-
-// keepsAddress reports whether a time that the next process restores is == to one that it makes in the same way.
-func keepsAddress(t time.Time) bool {
-	if isUTC(t) || t.Location() == time.Local {
-		return true
-	}
-	_, offset := t.Zone()
-	_, is := declared.Load(t.Location().String())
-	return is || t.Location() == time.FixedZone("", offset) // Go has one location for each whole hour
 }
 
 // find returns the place of a key and its entry, or a free place, or neither.

@@ -2,6 +2,7 @@ package codec
 
 import (
 	"bytes"
+	"fmt"
 	"reflect"
 	"slices"
 	"unsafe"
@@ -24,7 +25,7 @@ type Whole struct {
 	views bool // reading may keep a part of the bytes
 	forms bool
 
-	unreadable reflect.Type // see Unreadable
+	loss error // see Loss
 }
 
 // Sent, as the first field of a struct, has the struct kept with all that a tuple would bring of it: the tags and the
@@ -42,9 +43,9 @@ func WholeFor(t reflect.Type) (*Whole, error) { return (&keeper{msgpack: !IsSent
 // HasForms reports whether the type, or a part of it, is written by methods or by a registered codec.
 func (w *Whole) HasForms() bool { return w.forms }
 
-// Unreadable returns a map within the type whose keys are pointers, so that it can be written but not read;
-// nil if there is none.
-func (w *Whole) Unreadable() reflect.Type { return w.unreadable }
+// Loss returns why a restore would not bring a value back whole, with the remedy; nil if it would. Such a type still
+// has a Whole, since earlier releases stored it.
+func (w *Whole) Loss() error { return w.loss }
 
 // Append appends the value at p.
 func (w *Whole) Append(dst []byte, p unsafe.Pointer) ([]byte, error) { return w.coder.write(dst, p) }
@@ -74,7 +75,7 @@ type keeper struct {
 	identity     bool // see Identity
 	views, forms bool // see Whole
 
-	unreadable reflect.Type // see Whole
+	loss error // see Whole
 }
 
 func (k *keeper) whole(t reflect.Type) (*Whole, error) {
@@ -83,7 +84,7 @@ func (k *keeper) whole(t reflect.Type) (*Whole, error) {
 		return nil, &TypeError{Type: t.String(), Use: "kept in state", Problems: k.problems}
 	}
 	k.markUsed()
-	return &Whole{coder: c, views: k.views || k.forms, forms: k.forms, unreadable: k.unreadable}, nil
+	return &Whole{coder: c, views: k.views || k.forms, forms: k.forms, loss: k.loss}, nil
 }
 
 // keep returns the coder of a type that is at path. After a problem it returns any coder.
@@ -112,7 +113,8 @@ func (k *keeper) keep(t reflect.Type, path string) *coder {
 	case kind == reflect.Map:
 		if holdsAddress(t.Key()) {
 			if k.msgpack && !k.static { // else the field is left out, or the value does not wait
-				k.unreadable = t
+				k.loss = fmt.Errorf("%s has pointers in its keys of type %v, and a restore would not give the same "+
+					"pointers: use values as keys", path, t.Key())
 				return keptMap(t, byAddress(t, k.keep(t.Key(), path+"[key]")), k.keep(t.Elem(), path+"[]"))
 			}
 			k.problem(path+"[key]", "use a key that is a value", "is of type %v, and a restore would not give the same pointer", t.Key())
@@ -121,7 +123,7 @@ func (k *keeper) keep(t reflect.Type, path string) *coder {
 		k.static = true // see mapKey
 		key := k.keep(t.Key(), path+"[key]")
 		k.static = static
-		return keptMap(t, warningOfZones(t, key), k.keep(t.Elem(), path+"[]"))
+		return keptMap(t, key, k.keep(t.Elem(), path+"[]"))
 	case kind == reflect.Pointer:
 		elem := k.keep(t.Elem(), path)
 		if elem.nilable { // so that a pointer to nil is not nil

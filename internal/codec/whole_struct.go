@@ -1,6 +1,7 @@
 package codec
 
 import (
+	"fmt"
 	"reflect"
 	"slices"
 	"strings"
@@ -24,11 +25,15 @@ func (k *keeper) fields(t reflect.Type, path string) (fields []member) {
 		taken[name] = true
 	}
 	for f := range t.Fields() {
-		at, problems := path+"."+f.Name, len(k.problems)
+		at, problems, loss := path+"."+f.Name, len(k.problems), k.loss
 		name, aliases := k.names(f)
 		optional := f.Tag.Get("askback") == "-"
 		var own []member
 		switch {
+		case name == "-" && !optional && f.Tag.Get("askback") != "transient" && holdsData(f):
+			k.loss = fmt.Errorf("%s has the tag `msgpack:\"-\"`, so a restart would lose it: remove the tag, or add "+
+				"`askback:\"transient\"` if it may be lost", at)
+			continue
 		case name == "-" || f.Name == "_" || f.Type == reflect.TypeFor[Sent]():
 			continue
 		case !f.IsExported() && !f.Anonymous && !hasWriter(t): // release 0.1 took all types with such a method
@@ -43,7 +48,7 @@ func (k *keeper) fields(t reflect.Type, path string) (fields []member) {
 			k.static = static
 		}
 		if optional && len(k.problems) > problems {
-			k.problems = k.problems[:problems]
+			k.problems, k.loss = k.problems[:problems], loss
 			continue
 		}
 		for _, s := range own {
@@ -52,6 +57,12 @@ func (k *keeper) fields(t reflect.Type, path string) (fields []member) {
 		}
 	}
 	return fields
+}
+
+// holdsData reports whether a field is more than padding, a lock, a channel or a function.
+func holdsData(f reflect.StructField) bool {
+	t := pointee(f.Type)
+	return f.Name != "_" && t.Size() > 0 && t.PkgPath() != "sync" && t.Kind() != reflect.Chan && t.Kind() != reflect.Func
 }
 
 // inline returns the fields of an embedded struct; nil if it is a field like any other.

@@ -5,11 +5,9 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
-	"sync"
 	"time"
 	"unsafe"
 
-	"github.com/askback/askback/internal/base/guest"
 	"github.com/askback/askback/internal/codec/wire"
 	"github.com/askback/askback/tuple"
 )
@@ -173,15 +171,8 @@ func standIn(t time.Time, zone, name, abbr []byte, offset int64) (_ time.Time, o
 	if err != nil {
 		return t, false
 	}
-	warnOfZone.Do(func() {
-		guest.WarnAll("a time comes from a host with other time zone data, and keeps its offset but not the rules "+
-			"of its zone: give all hosts the same TZ and zone data, or call stream.RegisterLocation",
-			"zone", loc.String(), "time", t.In(loc))
-	})
 	return t.In(standIns.add(zone, loc)), true
 }
-
-var warnOfZone sync.Once
 
 // standInChange is the Unix time of the one transition of a stand-in. It changes nothing, and marks the location.
 const standInChange = math.MinInt32 + 12345

@@ -200,6 +200,11 @@ func (e *Executor) run(ctx context.Context) error {
 			e.set(func(i *Info) { i.State = status.Restarting; i.Restarts++ })
 			continue
 		}
+		if errors.Is(err, task.ErrUndo) {
+			e.set(func(i *Info) { i.State = status.Restarting; i.Restarts++ })
+			_ = retry.Sleep(ctx, e.panics.Pause()) // the next incarnation finds that ctx has ended
+			continue
+		}
 		poisoned := e.poisoned(err)
 		outage := isOutage(err)
 		failures := e.failed(err, caughtUp || poisoned, !outage && !poisoned)

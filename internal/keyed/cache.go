@@ -41,9 +41,7 @@ func (h *cache) empty() {
 	h.charge(-h.bytes)
 	m := h.m
 	*h = cache{d: h.d, m: m, head: h.head, misses: h.misses, readers: h.readers, chunks: make([]*chunk, 1), ordering: ordering{floor: m.floorAt(m.nextSeq)}}
-	if h.d.settings.Strict {
-		h.unused = pinned - 1
-	}
+	h.limitPins()
 	m.index, m.rows, m.unused, m.epoch = newIndex(0), make([]unsafe.Pointer, 1), nil, noEpoch
 	m.left++
 }

@@ -2,20 +2,35 @@ package keyed
 
 import "slices"
 
-// pinned is how many pointers of each sort stay valid. Only the last one is promised, but code that
-// holds two or three mostly works in memory, and must not lose its changes on disk.
-const pinned = 4
+// So many pointers of each sort stay valid: pinned in a map of user code, and fewPinned in any other.
+const (
+	pinned    = 16
+	fewPinned = 4
+)
 
 // pins are the cells whose values a map has handed out last. They are neither evicted nor moved: a
 // step holds a pointer into one map while it, or a step fused with it, uses others at any length.
 type pins struct {
 	written, seen [pinned]*cell
 	writes, reads uint32
-	unused        uint32 // the bits of an index that are always 0; see Settings.Strict
+	unused        uint32 // the bits of an index that are always 0; see limitPins
+}
+
+// limitPins decides how many pins the map uses.
+func (h *cache) limitPins() {
+	switch {
+	case h.d.settings.Strict:
+		h.unused = pinned - 1
+	case h.m.use.stable:
+		h.unused = 0
+	default:
+		h.unused = pinned - fewPinned
+	}
 }
 
 func (p *pins) holds(c *cell) bool {
-	return slices.Contains(p.written[:], c) || slices.Contains(p.seen[:], c)
+	n := pinned - p.unused
+	return slices.Contains(p.written[:n], c) || slices.Contains(p.seen[:n], c)
 }
 
 func (p *pins) pinRead(c *cell) {

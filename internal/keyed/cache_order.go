@@ -9,7 +9,7 @@ import (
 // An ordering finds the entries of a map on disk by their numbers.
 //
 // Invariant: each entry from floor on is cached, and in newest. Each one below it has its number in
-// the engine. No number is used twice, so what was once read of those can only list too many.
+// the engine. Only an undo uses a number again, so until then what was read of those can only list too many.
 type ordering struct {
 	floor  uint64
 	newest []numberedPlace // ascending
@@ -60,17 +60,23 @@ func (o *ordering) unlist(number uint64) {
 
 // raiseFloor gives the engine the numbers below one. It writes no value: a pinned one may be half made.
 func (h *cache) raiseFloor(to uint64) {
-	d := h.d
 	for ; len(h.newest) > 0 && h.newest[0].number < to; h.newest = h.newest[1:] {
 		if p := h.newest[0]; p.at == 0 {
 			h.gone--
-		} else if c := h.m.cell(p.at); !c.has(inEngine) && d.writable() {
-			c.mark |= inEngine
-			d.key = h.appendBare(d.key[:0], c.head, c.key())
-			d.engine.Set(d.numberRow(h.head.id, p.number), d.key)
+		} else if c := h.m.cell(p.at); !c.has(inEngine) {
+			h.listInEngine(c, p.number)
 		}
 	}
 	h.floor = max(h.floor, to)
+}
+
+// listInEngine gives the engine the number of an entry.
+func (h *cache) listInEngine(c *cell, number uint64) {
+	if d := h.d; d.writable() {
+		c.mark |= inEngine
+		d.key = h.appendBare(d.key[:0], c.head, c.key())
+		d.engine.Set(d.numberRow(h.head.id, number), d.key)
+	}
 }
 
 // numbered returns the entry of a number. Its cell is nil if there is none.
@@ -188,5 +194,39 @@ func (h *cache) readAhead(n, end uint64) {
 			h.want(h.probeBare(key))
 		}
 		h.fetch()
+	}
+}
+
+// forgetFrom lets the numbers from one on be used again. No entry has any of them.
+func (h *cache) forgetFrom(number uint64) {
+	for n := len(h.newest); n > 0 && h.newest[n-1].number >= number; n-- {
+		if h.newest[n-1].at == 0 {
+			h.gone--
+		}
+		h.newest = h.newest[:n-1]
+	}
+	h.floor = min(h.floor, h.m.floorAt(number))
+	h.ahead, h.gaps = numberRange{}, [len(h.gaps)]numberRange{}
+}
+
+// revive makes an entry under the number that it had before it was deleted.
+func (h *cache) revive(q probe, number uint64) {
+	m, d := h.m, h.d
+	m.Entry(q)
+	m.nextSeq--
+	h.forgetFrom(m.nextSeq)
+	at, c := m.find(q)
+	h.chunks[at/pageSize].numbers[at%pageSize] = number
+	switch i := h.search(number); {
+	case m.unordered:
+	case number < h.floor:
+		h.listInEngine(c, number)
+		d.commit()
+		d.check()
+	case i < len(h.newest) && h.newest[i].number == number:
+		h.newest[i].at = at
+		h.gone--
+	default:
+		h.newest = slices.Insert(h.newest, i, numberedPlace{number, at})
 	}
 }

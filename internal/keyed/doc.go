@@ -23,7 +23,8 @@
 // The entries that user code makes have Homes: the hashes by which their tuples are routed, as a
 // Caller tells them. A rescale moves each entry by its home.
 //
-// An Auditor samples the calls on those maps, and finds changes that user code must not make.
+// Those maps also allow for changes that user code makes through what it has read (user.go). A Journal
+// undoes the changes of a call that has failed.
 //
 // A store, its maps and their watches belong to one goroutine.
 package keyed

@@ -38,7 +38,7 @@ func (m *Map) LookUp(g *Group, keys unsafe.Pointer, stride uintptr, n int) int {
 	}
 	h := m.tracker
 	tracked := h != nil && (h.caller.kind != forBatch || h.Use&(Keyed|Batched|Broadcast) != Keyed|Batched)
-	if tracked || m.audit != nil {
+	if tracked || m.use.journal != nil {
 		clear(g.cells[:n]) // each key goes through Entry
 	}
 	return n

@@ -160,7 +160,7 @@ func (l *large) Adopt(from changelog.Backend) (bool, error) {
 		t.reset(l.s.epoch)
 		if w := warm.s.opened(t.name); w != nil {
 			w.value, w.epoch, w.moves, w.left = t.value, t.epoch, t.moves+1, t.left+1
-			w.homes, w.tracker = t.homes, t.tracker
+			w.homes, w.tracker, w.use = t.homes, t.tracker, t.use
 			*t, *w = *w, *t
 		}
 	}

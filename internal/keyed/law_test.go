@@ -103,7 +103,7 @@ func TestWhatTheFirstReleaseKeptComesBack(t *testing.T) {
 	}{map[string]int{"a": 1}, 2, 3, tokyo})
 	type cached struct {
 		At    time.Time
-		Cache []int `msgpack:"-"`
+		Cache []int `msgpack:"-" askback:"transient"`
 	}
 	if got, err := reread[cached, cached](t, cached{tokyo, []int{1}}); err != nil || !reflect.DeepEqual(got, cached{At: tokyo}) {
 		t.Errorf("%v, %v", got, err)
@@ -125,19 +125,21 @@ func TestWhatWouldBeLostIsRefused(t *testing.T) {
 	}
 }
 
-// Keys with pointers are right until they are restored. Only that fails, and its remedy keeps the state.
+// Earlier releases stored keys with pointers. Such a type is refused, and the remedy keeps the state.
 func TestPointersAsKeys(t *testing.T) {
 	type user struct{ Name string }
 	type cached struct {
 		Cache map[*user]int `askback:"-"`
 	}
 	some := map[*user]int{{"a"}: 1}
-	for _, under := range []rules.Rules{rules.First, rules.Latest} {
+	for _, under := range []rules.Rules{rules.First, rules.Eighth} {
 		if err := reopen[int, int](t, under, 1, some, some); !errors.Is(err, state.ErrKind) || !strings.Contains(err.Error(), "T in place of *T") {
 			t.Errorf("rules %d: %v", under, err)
 		}
 		must.Do(t, reopen[int, int](t, under, 1, some, map[user]int{}))
-		must.Do(t, reopen[int, int](t, under, 1, map[*user]int{}, some))
+		if err := reopen[int, int](t, under, 1, map[*user]int{}, some); !errors.Is(err, state.ErrValue) {
+			t.Errorf("rules %d, without an entry: %v", under, err)
+		}
 		must.Do(t, reopen[int, int](t, under, 1, cached{some}, cached{}))
 	}
 }

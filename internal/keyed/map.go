@@ -23,7 +23,7 @@ type Map struct {
 
 	homes   *Homes // nil unless a Caller tracks the map
 	tracker *Homes // the same, once the map is restored
-	audit   *audit // nil unless an Auditor follows the calls just now
+	use     usage
 
 	name    string
 	memory  memory
@@ -31,6 +31,7 @@ type Map struct {
 	order   []uint32 // page numbers in order of insertion
 	unused  []uint32 // page numbers to use again
 	spare   []sparePage
+	untidy  []uint64 // numbers of deleted entries whose pages wait for Store.Tidy
 	keys    arena
 	len     int
 	nextSeq uint64
@@ -129,22 +130,23 @@ func (m *Map) Peek(key []byte) unsafe.Pointer {
 
 // Get returns the value of a key for reading, or nil.
 func (m *Map) Get(q probe) unsafe.Pointer {
-	if m.audit != nil {
-		return m.audit.get(q)
-	}
 	if h := m.tracker; h != nil && !h.passes(q) {
 		return h.get(q)
 	}
 	if m.disk != nil {
 		if s := m.disk.find(q); s.cell != nil {
-			return s.value()
+			return m.handOut(s.cell)
 		}
 		return nil
 	}
-	if _, c := m.find(q); c != nil {
-		return c.value()
+	at, c := m.find(q)
+	if c == nil {
+		return nil
 	}
-	return nil
+	if m.use.lends {
+		m.lend(at, c)
+	}
+	return c.value()
 }
 
 func (m *Map) find(q probe) (place, *cell) {
@@ -170,8 +172,8 @@ func (m *Map) find(q probe) (place, *cell) {
 // Entry returns the value of a key for changing, and makes the entry if need be. It repeats find: a
 // call less where it counts.
 func (m *Map) Entry(q probe) unsafe.Pointer {
-	if m.audit != nil {
-		return m.audit.entry(q)
+	if j := m.use.journal; j.records() {
+		return j.entry(m, q)
 	}
 	if h := m.tracker; h != nil && !h.passes(q) {
 		return h.entry(q)
@@ -265,8 +267,8 @@ func (m *Map) own(c *cell, key string) {
 
 // Delete removes a key, and reports whether it was there.
 func (m *Map) Delete(q probe) bool {
-	if m.audit != nil {
-		return m.audit.delete(q)
+	if j := m.use.journal; j.records() {
+		return j.delete(m, q)
 	}
 	if h := m.tracker; h != nil && !h.passes(q) {
 		return h.delete(q)
@@ -298,12 +300,8 @@ func (m *Map) Delete(q probe) bool {
 		p.graves = true
 	}
 	// Tidying costs some hundred nanoseconds even where there is nothing to gain, so not at every deletion.
-	if p.lives%256 == 0 && m.snapshot.idle() {
-		n := m.ordinal(p.seqs[i])
-		m.shrink(n, pageSize/4) // fuller pages may be in the midst of being emptied
-		if n > 0 {
-			m.shrink(n-1, pageSize/4)
-		}
+	if p.lives%256 == 0 {
+		m.emptying(p, p.seqs[i])
 	}
 	return true
 }
@@ -345,7 +343,7 @@ func (m *Map) ByNumber(n uint64, k unsafe.Pointer) unsafe.Pointer {
 		return nil
 	}
 	m.setKey(k, c)
-	return c.value()
+	return m.handOut(c)
 }
 
 // FromNumber is ByNumber for the first entry whose number is n or more, and returns that too.
@@ -355,7 +353,7 @@ func (m *Map) FromNumber(n uint64, k unsafe.Pointer) (uint64, unsafe.Pointer) {
 		return 0, nil
 	}
 	m.setKey(k, c)
-	return n, c.value()
+	return n, m.handOut(c)
 }
 
 // between yields the entries from one number up to another, which is left out. The loop must not
@@ -429,9 +427,6 @@ func (w *Walk) Next(k unsafe.Pointer) unsafe.Pointer {
 			return nil
 		}
 		w.seq = seq + 1
-		if m.audit != nil {
-			m.audit.read(m.Probe(k), v)
-		}
 		return v
 	}
 	if w.moves != m.moves {
@@ -452,8 +447,8 @@ func (w *Walk) Next(k unsafe.Pointer) unsafe.Pointer {
 		w.seq, w.slot = seq+1, i+1
 		c := m.cell(place(id)*pageSize + i)
 		m.setKey(k, c)
-		if m.audit != nil {
-			m.audit.read(m.probeOf(c), c.value())
+		if m.use.lends {
+			m.lend(place(id)*pageSize+i, c)
 		}
 		return c.value()
 	}

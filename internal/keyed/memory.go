@@ -79,11 +79,16 @@ func (m *memory) copyRow(to, from unsafe.Pointer, n int) {
 // copy copies an entry.
 func (m *memory) copy(to, from *cell) {
 	*to = *from
+	m.set(to.value(), from.value())
+}
+
+// set copies a value.
+func (m *memory) set(to, from unsafe.Pointer) {
 	if m.bytes {
-		copy(unsafe.Slice((*byte)(to.value()), m.value.Size()), unsafe.Slice((*byte)(from.value()), m.value.Size()))
+		copy(unsafe.Slice((*byte)(to), m.size), unsafe.Slice((*byte)(from), m.size))
 		return
 	}
-	reflect.NewAt(m.value, to.value()).Elem().Set(reflect.NewAt(m.value, from.value()).Elem())
+	reflect.NewAt(m.value, to).Elem().Set(reflect.NewAt(m.value, from).Elem())
 }
 
 // zero sets a value to the zero value. Its pointers go first, as pointers, so that the collector is told.

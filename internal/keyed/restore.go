@@ -71,7 +71,7 @@ func (m *Map) reset(epoch uint32) {
 	m.closeWatches()
 	*m = Map{
 		name: m.name, kind: m.kind, value: m.value, memory: m.memory, stride: m.memory.entry.Size(), moves: m.moves + 1, left: m.left + 1, epoch: epoch,
-		homes: m.homes, tracker: m.tracker,
+		homes: m.homes, tracker: m.tracker, use: m.use,
 		index: newIndex(0), pages: make([]*page, 1), rows: make([]unsafe.Pointer, 1), // numbers begin at 1
 	}
 	m.index.omitted = m.kind.serial

@@ -193,7 +193,7 @@ func TestPagesAreJoinedAroundSnapshots(t *testing.T) {
 	for _, full := range []bool{false, true} {
 		for _, aborted := range []bool{false, true} {
 			s := state.NewStore()
-			m := must.Get(state.Open[int, int](s, "m"))
+			m := must.Get(state.Open[int, int](s.Within("step"), "m")) // whose pages are whole
 			want := newTwin[int, int]()
 			for i := range 2 * keyed.PageSize {
 				m.Put(i, i)
@@ -235,12 +235,13 @@ func TestPagesAreJoinedAroundSnapshots(t *testing.T) {
 			if full {
 				taken = [][]byte{data}
 			}
-			same(t, must.Get(state.Open[int, int](restore(t, taken...), "m")), before)
+			same(t, must.Get(state.Open[int, int](restore(t, taken...).Within("step"), "m")), before)
 			if aborted {
 				s.Abort()
 				taken = chain
 			}
-			same(t, must.Get(state.Open[int, int](restore(t, append(taken, snap(t, s, false))...), "m")), want)
+			last := restore(t, append(taken, snap(t, s, false))...)
+			same(t, must.Get(state.Open[int, int](last.Within("step"), "m")), want)
 			same(t, m, want)
 		}
 	}

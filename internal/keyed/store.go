@@ -52,12 +52,9 @@ type Store struct {
 	caller  *Caller // see CalledBy
 	ofUsers []*Map  // those that were opened through such a view
 
-	onUnreadable func(reflect.Type) // may be nil
-	auditor      Auditor
+	tidied, allOfUser bool     // see OfTask
+	journal           *Journal // nil until it is asked for
 }
-
-// OnUnreadable has f called when a map is opened whose values cannot be restored; see codec.Whole.Unreadable.
-func (s *Store) OnUnreadable(f func(reflect.Type)) { s.onUnreadable = f }
 
 // Used reports whether a map was opened or restored.
 func (s *Store) Used() bool {
@@ -110,7 +107,7 @@ func (s *Store) Open(name string, key, value reflect.Type) (*Map, error) {
 	case !msgid.ValidName(name):
 		return nil, fmt.Errorf("open map %.80q: %w: want 1 to 64 of A-Z a-z 0-9 _ -", name, ErrName)
 	}
-	user, caller := s.user, s.caller
+	user, caller, direct := s.user, s.caller, s.of == nil // the library opens its own maps through views
 	if s.of != nil {
 		s, name = s.of, s.prefix+name
 	}
@@ -121,8 +118,10 @@ func (s *Store) Open(name string, key, value reflect.Type) (*Map, error) {
 	if user {
 		s.ofUsers = append(s.ofUsers, m)
 	}
-	if user || s.auditor.All && ofStep(name) {
-		s.auditor.Add(m)
+	if user || (direct || s.allOfUser) && ofStep(name) {
+		if err := s.Entrust(m); err != nil {
+			return nil, err
+		}
 	}
 	if caller != nil {
 		if err := s.Track(m, caller, false); err != nil {
@@ -143,9 +142,6 @@ func (s *Store) open(name string, key, value reflect.Type) (*Map, error) {
 	form, err := codec.Once(value, valueKindOf)
 	if err != nil {
 		return nil, fmt.Errorf("open map %q: %w: %w", name, ErrValue, err)
-	}
-	if form.unreadable != nil && s.onUnreadable != nil {
-		s.onUnreadable(form.unreadable)
 	}
 	if s.rules.StoresByMsgpack() {
 		form = formerKind(value, form)
@@ -168,6 +164,9 @@ func (s *Store) open(name string, key, value reflect.Type) (*Map, error) {
 	}
 	s.kept = slices.DeleteFunc(s.kept, func(k section) bool { return k.name == name })
 	s.tables = append(s.tables, m)
+	if s.journal != nil {
+		s.journal.attach(m)
+	}
 	return m, nil
 }
 

@@ -231,7 +231,7 @@ func TestStoredFieldsAreNotLost(t *testing.T) {
 		Path  [2]corner
 	}
 	type hiding struct {
-		Count int `msgpack:"-"`
+		Count int `msgpack:"-" askback:"transient"`
 		Last  string
 		Where corner
 		Path  [2]corner

@@ -15,8 +15,13 @@ const mostSpare = 2
 
 // lastPage returns the number of a page that has room for one more entry.
 func (m *Map) lastPage() uint32 {
-	n := len(m.order)
-	if n == 0 || len(m.pages[m.order[n-1]].seqs) == pageSize {
+	n, room, full := len(m.order), 0, true
+	if n > 0 {
+		seqs := m.pages[m.order[n-1]].seqs
+		room = cap(seqs)
+		full = len(seqs) == pageSize || m.use.stable && len(seqs) == room && room > 0 // to grow a page moves its entries
+	}
+	if full {
 		m.order = append(m.order, m.newPage())
 		n++
 	}
@@ -26,8 +31,8 @@ func (m *Map) lastPage() uint32 {
 		m.spare = slices.Delete(m.spare, last, last+1)
 	} else if len(p.seqs) == cap(p.seqs) {
 		size := pageSize
-		if n == 1 { // a small map stays small
-			size = min(pageSize, max(8, 2*cap(p.seqs)))
+		if n == 1 || m.use.stable { // a small map stays small
+			size = min(pageSize, max(8, 2*room))
 		}
 		row := m.memory.make(size)
 		m.memory.copyRow(row, m.rows[id], len(p.seqs))

@@ -27,8 +27,8 @@ type valueKind struct {
 	foreign bool
 	// count means that the value is one int64, stored as a varint. Most are, and they are written and read without a call.
 	count bool
-	// unreadable is that of codec.Whole.
-	unreadable reflect.Type
+	// loss is that of codec.Whole.
+	loss error
 	// write appends the value at p.
 	write func(dst []byte, p unsafe.Pointer) ([]byte, error)
 	// read reads the value that is the whole of src into the zero value at p, and shares nothing with src.
@@ -51,7 +51,7 @@ func valueKindOf(t reflect.Type) (valueKind, error) {
 		return valueKind{}, err
 	default:
 		kind = wholeKind(whole)
-		kind.unreadable = whole.Unreadable()
+		kind.loss = whole.Loss()
 	}
 	kind.olderNamed = func(name string) (valueKind, error) {
 		switch {

@@ -44,7 +44,7 @@ type plain struct {
 
 type tagged struct {
 	Kept   int
-	Forgot int `msgpack:"-"`
+	Forgot int `msgpack:"-" askback:"transient"`
 }
 
 type deep struct {

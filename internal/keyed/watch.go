@@ -9,6 +9,9 @@ import "slices"
 // touch, as the first one after a snapshot does. So a search has no further test for it. On disk it
 // keeps about a bit for each entry that has changed, which the caches make room for.
 type Watch struct {
+	// Back, if not nil, takes back the last call of gone that it has not taken back yet: the deletion is undone.
+	Back func()
+
 	m    *Map
 	gone func(Row)
 
@@ -108,4 +111,18 @@ func (m *Map) withdraw(r Row) {
 			w.gone(r)
 		}
 	}
+}
+
+// reinstate tells the watches that the last deletion is undone.
+func (m *Map) reinstate(number uint64) {
+	for _, w := range m.watches {
+		if number >= w.next {
+			continue
+		}
+		w.copied++
+		if w.Back != nil {
+			w.Back()
+		}
+	}
+	m.outdate(number)
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/askback/askback/internal/base/terminal"
 	"github.com/askback/askback/internal/base/withhold"
 	"github.com/askback/askback/internal/cluster"
-	"github.com/askback/askback/internal/task/unsaved"
 	"github.com/askback/askback/internal/transport/natschan"
 )
 
@@ -29,7 +28,6 @@ type EventKind uint8
 const (
 	StoreFailed = EventKind(natschan.Closed) + 1 + iota
 	StoreBack
-	UnsavedState
 	Undrained
 	Notice
 	StateMoves
@@ -38,7 +36,7 @@ const (
 )
 
 var eventNames = map[EventKind]string{
-	StoreFailed: "failed", StoreBack: "takes writes again", UnsavedState: "unsaved state?", Undrained: "not drained",
+	StoreFailed: "failed", StoreBack: "takes writes again", Undrained: "not drained",
 	Notice: "notice", StateMoves: "moves", Saved: "saved", NotSaved: "not saved",
 }
 
@@ -69,13 +67,6 @@ func (r *run) onStore(err error) {
 	}
 	r.note(cluster.Event{Kind: cluster.StoreFull, Text: e.String()})
 	r.tell(level, e)
-}
-
-// onUnsaved reports a field of an operator that no snapshot holds, once for all its tasks and incarnations.
-func (r *run) onUnsaved(operator string, f unsaved.Finding) {
-	if _, known := r.unsaved.LoadOrStore([3]string{operator, f.Step, f.Field}, true); !known {
-		r.tell(slog.LevelWarn, Event{Kind: UnsavedState, Source: operator, Err: errors.New(f.String())})
-	}
 }
 
 func (r *run) onNotice(level slog.Level, source, text string) {

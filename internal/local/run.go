@@ -32,7 +32,6 @@ import (
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/internal/task/demand"
 	"github.com/askback/askback/internal/task/linger"
-	"github.com/askback/askback/internal/task/unsaved"
 	"github.com/askback/askback/internal/transport/localchan"
 	"github.com/askback/askback/internal/transport/natschan"
 	"github.com/askback/askback/internal/transport/natschan/embed"
@@ -201,7 +200,6 @@ type run struct {
 	events     []cluster.Event // for the page: see note
 	store      error           // why the store of the server in this process takes no writes just now
 	storeSince time.Time       // since when it takes none
-	unsaved    sync.Map        // fields of operators that are reported
 }
 
 // open connects to a server, or starts one, and opens the topology's log.
@@ -432,7 +430,7 @@ func (r *run) options(t *topology.Task) executor.Options {
 	o.Config.OnAgain = func(text string) { r.onNotice(slog.LevelWarn, "output", text) }
 	o.Config.OnGone = r.tellGone
 	o.Config.OnWarning = func(step, text string) { r.onNotice(slog.LevelWarn, step, text) }
-	o.Config.OnUnsaved = func(f unsaved.Finding) { r.onUnsaved(t.Operator.Name, f) }
+	o.Config.WatchFields = true
 	if r.opt.OnLost != nil {
 		o.Config.OnLost = func(g task.GivenUp) { r.opt.OnLost(r.plan, t, g) }
 	}

@@ -346,57 +346,45 @@ func (a *adding) Number(_ *stream.Context, n int64, out func(int64)) error {
 	return nil
 }
 
-// State in a plain field of an operator, of a step of a chain and of a typed processor is noticed, once, and named; state that a
-// snapshot holds, and a field that is tagged, are not.
+// A job fails if a bolt, a step of a chain or a typed processor counts in a plain field. A field that a snapshot holds,
+// or that is tagged, is no reason.
 func TestUnsavedState(t *testing.T) {
 	t.Parallel()
-	const n = 3000
-	rows := topology.New("rows")
-	rows.Spout("numbers", spout.Generate(n, func(i int64, out spout.Emitter) error { return out.Emit(i) }).Rate(5000)).Fields("n")
-	rows.Bolt("plain", func() bolt.Bolt { return new(forgetful) }).Parallel(2).Shuffle("numbers").Fields("n")
-	rows.Bolt("chain", bolt.Chain("first", func() bolt.Bolt { return new(forgetful) }).Fields("n").
-		Then("last", func() bolt.Bolt { return new(remembering) }).New).Shuffle("plain")
-	rows.Bolt("saved", func() bolt.Bolt { return new(remembering) }).Global("plain")
-	rows.Bolt("keyed", func() bolt.Bolt { return new(keyed) }).Global("plain")
+	const n = 1 << 40
+	numbers := func() spout.Source {
+		return spout.Generate(n, func(i int64, out spout.Emitter) error { return out.Emit(i) }).Rate(5000)
+	}
+	rows := func(b func() bolt.Bolt) topology.Topology {
+		rows := topology.New("rows")
+		rows.Spout("numbers", numbers()).Fields("n")
+		rows.Bolt("bolt", b).Shuffle("numbers").Fields("n")
+		rows.Bolt("saved", func() bolt.Bolt { return new(remembering) }).Global("bolt")
+		return rows
+	}
+	forgets := func() bolt.Bolt { return new(forgetful) }
+	chain := bolt.Chain("first", forgets).Fields("n").Then("last", func() bolt.Bolt { return new(remembering) })
 
 	typed := stream.New("typed")
-	numbers := stream.From(typed, "numbers", stream.Generate(n, func(i int64) int64 { return i }).Rate(5000))
-	stream.To(stream.Process("sum", func() *adding { return new(adding) }, stream.On(numbers, (*adding).Number)).Rebalance(), "out", drop[int64]{})
+	in := stream.From(typed, "numbers", stream.Generate(n, func(i int64) int64 { return i }).Rate(5000))
+	sums := stream.Process("sum", func() *adding { return new(adding) }, stream.On(in, (*adding).Number))
+	stream.To(sums.Rebalance(), "out", drop[int64]{})
 
 	through := topology.New("through")
-	through.Spout("numbers", spout.Through(spout.Generate(n, func(i int64, out spout.Emitter) error { return out.Emit(i) }).Rate(5000)).Fields("n").
-		Then("step", func() bolt.Bolt { return new(forgetful) })).Fields("n")
+	through.Spout("numbers", spout.Through(numbers()).Fields("n").Then("step", forgets)).Fields("n")
 	through.Bolt("saved", func() bolt.Bolt { return new(remembering) }).Global("numbers")
 
-	for _, c := range []struct {
-		of   topology.Topology
-		want []string
-	}{
-		{rows, []string{`chain: unsaved state?: step "first": field total of local_test.forgetful`, `plain: unsaved state?: field total of local_test.forgetful`}},
-		{through, []string{`numbers: unsaved state?: step "step": field total`}},
-		{typed, []string{`field sum of local_test.adding`}},
+	for want, of := range map[string]topology.Topology{
+		`operator "bolt": field total of local_test.forgetful`: rows(forgets),
+		`operator "bolt": step "first": field total`:           rows(chain.New),
+		`field calls of local_test.keyed`:                      rows(func() bolt.Bolt { return new(keyed) }),
+		`operator "numbers": step "step": field total`:         through,
+		`field sum of local_test.adding`:                       typed,
 	} {
-		var mu sync.Mutex
-		var said []string
-		_, err := askback.Run(t.Context(), c.of, askback.WithSnapshotEvery(10*time.Millisecond), askback.OnEvent(func(e askback.Event) {
-			if e.Kind == askback.UnsavedState {
-				mu.Lock()
-				said = append(said, e.String())
-				mu.Unlock()
-			}
-		}))
-		if err != nil {
-			t.Fatal(err)
-		}
-		slices.Sort(said)
-		if len(said) != len(c.want) {
-			t.Errorf("said was %q, want %q", said, c.want)
-			continue
-		}
-		for i, want := range c.want {
-			if !strings.Contains(said[i], want) {
-				t.Errorf("said was %q, want %q", said[i], want)
-			}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		_, err := askback.Run(ctx, of, askback.WithSnapshotEvery(10*time.Millisecond))
+		cancel()
+		if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), `askback:"transient"`) {
+			t.Errorf("got %v, want %s", err, want)
 		}
 	}
 }

@@ -167,6 +167,7 @@ func (h Host) blameRecord(err error, t *Type, v Ref) {
 func (h Host) unsent(err error, t *Type, v Ref) {
 	x := h.x
 	if x.blame.Record == nil || h.step.Combines || !x.ofValue(err) {
+		x.unsent = true
 		x.setErr(h.Named(err))
 		return
 	}
@@ -178,6 +179,22 @@ func (h Host) unsent(err error, t *Type, v Ref) {
 	} else {
 		h.blameRecord(err, t, v)
 	}
+}
+
+// Irrevocable reports, once, whether the failed call may have changed state that no journal covers: a fold, a window
+// or a join has taken its value, and could not emit the result.
+func (x *Instance) Irrevocable() bool {
+	unsent := x.unsent
+	x.unsent = false
+	return unsent && x.Processor() == nil && x.task.State().Used()
+}
+
+// Processor returns the user's processor if the operator begins with a Process, else nil.
+func (x *Instance) Processor() any {
+	if s := x.steps[0]; !s.Sink {
+		return s.User
+	}
+	return nil
 }
 
 // placed adds the place of the source's running record to an error.

@@ -53,11 +53,11 @@ func (x *Instance) Prepare(ctx bolt.Context) error {
 	return nil
 }
 
-// Unsaved calls yield for the processor or writer of each step that has neither keyed state nor a snapshot.
+// Unsaved calls yield for the processor or writer of each step that has no snapshot of its own.
 func (x *Instance) Unsaved(yield func(step string, part any)) {
 	for _, p := range x.steps {
 		_, saved := p.User.(bolt.Snapshotter)
-		if p.User != nil && !saved && !x.task.State().Within(p.Name).Used() {
+		if p.User != nil && !saved {
 			yield(p.Name, p.User)
 		}
 	}

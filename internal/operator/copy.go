@@ -43,6 +43,7 @@ type copying struct {
 	*outlet
 	watch         *keyed.Watch
 	gone          []byte // the entries that were deleted since they were written: each key after its length, its identity and its home
+	starts        []int  // where each of them begins
 	taken, graves int    // how many bytes of that are written, and how many entries are not
 	entries, work int    // written so far
 
@@ -88,6 +89,7 @@ func (c *Copy) enrol() error {
 			if k.watch, k.inBulk = t.Rows.Watch(k.bury), t.Bulk != nil; k.inBulk {
 				k.release = t.Bulk.Hold()
 			}
+			k.watch.Back = k.unbury
 			c.tables = append(c.tables, k)
 		}
 	}
@@ -157,6 +159,7 @@ func (c *Copy) write(work int) error {
 // bury takes note of a row that is deleted. Writing its entry at once might have the step's call wait for the store.
 func (k *copying) bury(r Row) {
 	key, _ := k.Split(r, k.notes)
+	k.starts = append(k.starts, len(k.gone))
 	k.gone = append(binary.AppendUvarint(k.gone, uint64(len(key))), key...)
 	for _, n := range k.notes[:k.Identity] {
 		k.gone = binary.AppendVarint(k.gone, n)
@@ -165,6 +168,13 @@ func (k *copying) bury(r Row) {
 		k.gone = binary.LittleEndian.AppendUint64(append(k.gone, byte(home.Claim)), home.Hash)
 	}
 	k.graves++
+}
+
+// unbury takes the last bury back.
+func (k *copying) unbury() {
+	last := len(k.starts) - 1
+	k.gone, k.starts = k.gone[:k.starts[last]], k.starts[:last]
+	k.graves--
 }
 
 // tell writes the entries that are gone, and reports whether that was all. They come before any other one, which may
@@ -186,7 +196,7 @@ func (c *Copy) tell(k *copying) bool {
 		k.taken, k.entry.Revises, k.entry.Gone = len(k.gone)-len(r.B), true, true
 		k.put(key, nil, k.notes...)
 	}
-	k.gone, k.taken = k.gone[:0], 0
+	k.gone, k.starts, k.taken = k.gone[:0], k.starts[:0], 0
 	return true
 }
 

@@ -19,7 +19,7 @@ func (t *Table) form() (*valueForm, error) {
 	if t.Type == nil {
 		return nil, nil
 	}
-	m, err := OpenMap(state.NewStore(), "form", t.Type)
+	m, err := OpenMap(state.NewStore().Within("step"), "form", t.Type)
 	if err != nil {
 		return nil, err
 	}

@@ -109,7 +109,7 @@ func (h Host) Output(i int) Push {
 	for _, s := range o.Streams {
 		pushes = append(pushes, o.Type.emit(h, s))
 	}
-	all := h.x.fan(o.Type, o.Calls, pushes)
+	all := h.x.fan(o.Type, pushes, len(o.Calls), h.step.Reuse)
 	if key := h.keyOf(o); key != nil && len(pushes) > 0 {
 		all = all.keyed(h.x, key)
 	}

@@ -68,6 +68,8 @@ type Instance struct {
 	// See skip.go.
 	calls               context.Context // of the source, with the steps; nil before its first call, and in a bolt
 	panicked, advancing bool
+
+	unsent bool // see Irrevocable
 }
 
 var (
@@ -102,7 +104,7 @@ type step struct {
 	calls  sinkContext
 
 	rawServed int  // how many maps of package state are in served
-	modifies  bool // it has been warned of; see sharing
+	holds     bool // see Host.Holds
 
 	unknown []string // the tables that were exported with entries without a home
 	known   []string // and those with entries that have one
@@ -284,7 +286,7 @@ type inlet struct {
 
 func (x *Instance) input(i int, f *tuple.Fields) (inlet, error) {
 	in := &x.op.Inputs[i]
-	to := x.fan(in.Type, in.Targets, x.targets(in.Targets))
+	to := x.fan(in.Type, x.targets(in.Targets), len(in.Targets), NoReuse)
 	samplers := x.samplersOf(in)
 	take, err := in.Type.take(f, to.sampled(samplers), x, in.Exact)
 	if err != nil {

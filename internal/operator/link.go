@@ -74,7 +74,7 @@ type Entrance func(t tuple.Tuple, last lane.Key) error
 
 // Enter returns the entrance of a call, for tuples with these fields.
 func (x *Instance) Enter(c *Call, f *tuple.Fields) (Entrance, error) {
-	enter, err := x.entrance(c.typ, f, c.typ.fan(x.targets(c.targets)))
+	enter, err := x.entrance(c.typ, f, x.fan(c.typ, x.targets(c.targets), len(c.targets), NoReuse))
 	return func(t tuple.Tuple, last lane.Key) error {
 		x.landing = x.steps[0].Source != nil
 		defer func() { x.landing = false }()

@@ -41,6 +41,9 @@ type Step struct {
 	Passes bool           // it emits its values unchanged, all or some
 	Keeps  func(Ref) bool // the function of a filter, if it may be called outside its step; else nil
 
+	Reuse     Reuse // of the values of its outputs
+	Piecemeal bool  // a call emits its values one by one, and may fail after some
+
 	Ticks     bool
 	Clocked   bool // it goes by processing time
 	AllTime   bool // it has one window, which ends with the input

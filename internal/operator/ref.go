@@ -122,7 +122,8 @@ func (t *Type) Detach() func(v Ref) {
 	return *(*func(Ref))(unsafe.Pointer(&f))
 }
 
-// Clone returns the function that replaces all that a value refers to by copies; nil if there is nothing.
+// Clone returns the function that replaces all that a value refers to by copies; nil if there is nothing. See
+// codec.Cloner.
 func (t *Type) Clone() func(v Ref) {
 	f := codec.Cloner(t.Type)
 	return *(*func(Ref))(unsafe.Pointer(&f))

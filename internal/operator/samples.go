@@ -126,7 +126,8 @@ func traitsOf(key []byte) uint32 {
 	return traits
 }
 
-// keep adds a value to some samples, if it has the same key when it is read back.
+// keep adds a value to some samples, without all that its key does not depend on. It must have the same key when it is
+// read back.
 func (s *Sampler) keep(to *savepoint.Samples, v Ref) {
 	defer func() { _ = recover() }() // the step meets the same panic, under its policy
 	key := s.keyer.Text(v)
@@ -140,10 +141,21 @@ func (s *Sampler) keep(to *savepoint.Samples, v Ref) {
 			return
 		}
 	}
-	var err error
-	sample.Value, err = s.form.empty.WriteValue(nil, pointer(v))
-	one := savepoint.Samples{Form: s.form.form, Values: []savepoint.Sample{sample}}
-	if err == nil && to.Wants(sample) && s.judge(one, func(Ref) {}) == savepoint.SameKeys {
+	encode := func(v Ref) bool {
+		var err error
+		sample.Value, err = s.form.empty.WriteValue(nil, pointer(v))
+		return err == nil
+	}
+	readBack := func() (own Ref) {
+		s.judge(savepoint.Samples{Form: s.form.form, Values: []savepoint.Sample{sample}}, func(v Ref) { own = v })
+		return own
+	}
+	if !encode(v) || !to.Wants(sample) {
+		return
+	}
+	own := readBack()
+	same := func() bool { return tuple.Hash(s.keyer.Text(own)) == sample.Hash && encode(own) }
+	if own != nil && scrub(reflected(s.Type.Type, own), same) && encode(own) && readBack() != nil {
 		to.Add(sample)
 	}
 }

@@ -2,12 +2,34 @@ package operator
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/askback/askback/internal/connector/source/reading"
 )
 
 // The user may skip a value at which a step has failed that is fused with a source. It ends where it
-// fails, as under a policy (blame.go). So values that do not fail pay nothing.
+// fails, as under a policy (blame.go). So values that do not fail pay nothing. Only a step that the user has named
+// holds its output back until its call returns, so that no part of the skipped value's output gets through.
+
+// HoldFor takes the names of the values that are to be skipped. It is called between calls of the source.
+func (x *Instance) HoldFor(skips []string) {
+	for _, s := range x.steps {
+		s.holds = x.MayHold(s.Name) && slices.ContainsFunc(skips, func(name string) bool {
+			step, _, _ := strings.Cut(name, ":")
+			return step == s.Name
+		})
+	}
+}
+
+// MayHold reports whether a step would hold its output back if one of its values were named.
+func (x *Instance) MayHold(name string) bool {
+	return x.rules.UndoesFailedCalls() &&
+		slices.ContainsFunc(x.steps, func(s *step) bool { return s.Piecemeal && s.Name == name })
+}
+
+// Holds reports whether a Piecemeal step must pass the values of a call on only when that has succeeded.
+func (h Host) Holds() bool { return h.step.holds }
 
 // skips reports whether the user has named the value. Combine may have changed its state by then.
 func (h Host) skips(t *Type, v Ref) bool {

@@ -438,6 +438,8 @@ func (w *World) ended(in *instance, err error) {
 			w.violate("I1", "%v panics at a tuple that its policy includes: %v", in.task.Alias, err)
 		}
 		w.kill(in, panicked.Value.(error).Error())
+	case errors.Is(err, task.ErrUndo):
+		w.kill(in, err.Error())
 	case errors.Is(err, errOutage):
 		w.result.Outages++
 		w.kill(in, err.Error())

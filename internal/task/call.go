@@ -83,7 +83,8 @@ func (l *loop) handled(what string, err error) bool {
 // consumed reports to the machine that the operator has done its work.
 func (l *loop) consumed() {
 	l.called()
-	l.audit()
+	l.maps.Tidy()
+	l.fields.afterCall()
 	l.work = recovery.Action{}
 	l.handle(recovery.Event{Kind: recovery.Consumed})
 }
@@ -91,7 +92,6 @@ func (l *loop) consumed() {
 // end closes every channel with an end mark: the operator will emit no more.
 func (l *loop) end() {
 	l.called()
-	l.audit()
 	l.work = recovery.Action{}
 	l.reads.finished = true
 	l.outputs.end()

@@ -14,7 +14,6 @@ import (
 	"github.com/askback/askback/internal/status/hotkeys"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/task/demand"
-	"github.com/askback/askback/internal/task/unsaved"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/topology"
 )
@@ -143,9 +142,8 @@ type Config struct {
 	// OnLost is called for each tuple that is dropped or becomes a dead letter, also when a restored task repeats
 	// that. It is called on the task's goroutine.
 	OnLost func(GivenUp)
-	// OnUnsaved is called, at a snapshot, for each field of the operator that looks like state which no snapshot holds, once in
-	// an incarnation. It is called on the task's goroutine. Default: fields are not looked at.
-	OnUnsaved func(unsaved.Finding)
+	// WatchFields has the task fail at a snapshot if a field of its operator accumulates; see package unsaved.
+	WatchFields bool
 	// OnLatency is called by a task without outputs, with the largest age of the roots of a consumed frame.
 	OnLatency func(time.Duration)
 }

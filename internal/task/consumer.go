@@ -35,6 +35,7 @@ type consumer struct {
 	}
 	poison []poison // see inheritPoison
 	from   uint64
+	undo   undo
 
 	keyAt   recovery.Tick // see sampleKey
 	sampled tuple.Cursor  // over the frame of a sampled tuple
@@ -53,7 +54,7 @@ func (c *consumer) executeFrame() {
 	b, outputs, cur := c.op.execute, c.outputs, &c.cursor
 	batches, typed := c.batchers()
 	plain := c.sink.group.sink == nil && c.lookahead == nil
-	audited := c.auditsFailures()
+	undoable := c.undo.active && c.sink.group.sink == nil
 	c.clock.wake(c.work.Input)
 	c.clock.align(c.work.Input)
 	for c.err == nil && !c.stopping.Load() {
@@ -95,8 +96,8 @@ func (c *consumer) executeFrame() {
 		}
 		c.paused = false
 		t := cur.Tuple()
-		if audited {
-			c.auditor.Begin()
+		if undoable {
+			c.undo.begin()
 		}
 		var err error
 		switch {
@@ -110,6 +111,7 @@ func (c *consumer) executeFrame() {
 			}
 		default:
 			if c.lookahead.answer(cur.Seq()); c.lookahead.waits {
+				c.undo.commit()
 				return
 			}
 			err = b.Execute(c.ctx, t, outputs.main)
@@ -120,6 +122,7 @@ func (c *consumer) executeFrame() {
 		if err == nil {
 			err = t.Err()
 		}
+		c.fields.afterCall()
 		if c.phase.first.trying && err == nil {
 			c.passFirst()
 		}
@@ -132,6 +135,9 @@ func (c *consumer) executeFrame() {
 				return
 			}
 			continue
+		}
+		if undoable {
+			c.undo.commit()
 		}
 		c.retry.tries = 0
 		c.determinants.done()

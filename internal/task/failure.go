@@ -24,8 +24,9 @@ func survivesErrors(op *topology.Operator) bool {
 	return op.Retry.Times > 0 || op.OnError != topology.Fail
 }
 
-// failed takes back the output of a failed call of Execute. The tuple is tried again, given up if the operator's policy
-// declares that, or fails the task. It reports whether the frame is to be left: for a pause, or for good.
+// failed takes back the output and the changes of a failed call of Execute. The tuple is tried again, given up if the
+// operator's policy declares that, or fails the task. It reports whether the frame is to be left: for a pause, or for
+// good.
 func (c *consumer) failed(t tuple.Tuple, err error) (leave bool) {
 	c.outputs.rollback()
 	op := c.cfg.Task.Operator
@@ -40,13 +41,16 @@ func (c *consumer) failed(t tuple.Tuple, err error) (leave bool) {
 		c.fail(c.tupleError(t, err))
 		return true
 	}
-	if c.auditsFailures() {
-		c.auditor.Failed()
-	}
+	restart := c.takeBack()
+	c.retry.tries = max(c.retry.tries, c.cfg.Panics.tries[t.ID()])
 	if c.retry.tries < op.Retry.Times {
 		c.counters.Retries++
 		c.determinants.again()
 		c.retry.tries++
+		if restart {
+			c.retryAfterRestart(t)
+			return true
+		}
 		// The call may have taken long, so c.now is old: the pause begins with the next Tick.
 		c.paused, c.retry.pause = true, recovery.Tick(op.Retry.Backoff.Milliseconds())
 		c.retry.at = c.now + min(c.retry.pause, 1)
@@ -56,6 +60,10 @@ func (c *consumer) failed(t tuple.Tuple, err error) (leave bool) {
 	c.determinants.done()
 	if op.OnError == topology.Fail {
 		c.fail(c.tupleError(t, err))
+		return true
+	}
+	if restart {
+		c.giveUpAfterRestart(t, err)
 		return true
 	}
 	c.giveUp(t, recovery.Reason(err.Error()), err)

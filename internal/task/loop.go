@@ -47,7 +47,8 @@ type loop struct {
 	determinants determinants
 	outputs      *outputs
 	tracker      *tracking.Tracker // nil unless the strategy follows tuples
-	auditor      *keyed.Auditor    // of the operator's maps
+	fields       fieldWatch
+	maps         *keyed.Store // of the operator
 	load         Load
 	appendedAt   recovery.Tick // when the last append began
 	flow         recovery.Flow

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/recovery"
@@ -23,6 +24,10 @@ type Panics struct {
 	suspects []suspect // panics that have made no poison, oldest first
 	poison   []poison
 	equal    map[string]int // panics at tuples with this source and text; see Again
+
+	// See ErrUndo.
+	tries map[msgid.ID]int
+	pause time.Duration
 }
 
 // A suspect is a tuple as one incarnation saw it.
@@ -87,11 +92,15 @@ func (p *Panics) Ended(op *topology.Operator, err error) (final bool) {
 	if !op.Panics || now.givenUp || slices.ContainsFunc(p.poison, known) {
 		return true
 	}
+	p.remember(x)
+	return false
+}
+
+func (p *Panics) remember(x poison) {
 	if len(p.poison) == maxPoison {
 		p.poison = slices.Delete(p.poison, 0, 1)
 	}
 	p.poison = append(p.poison, x)
-	return false
 }
 
 // recognize reports whether earlier panics were at the same tuple, and by what evidence.

@@ -21,7 +21,6 @@ func NewCore(ctx context.Context, cfg Config, history *checkpoint.History, env E
 	cfg.applyDefaults()
 	c := assemble(cfg)
 	c.env, c.snapshots.keyedState = env, newKeyedState(&cfg)
-	c.snapshots.warnOfUnreadable(ctx, &cfg)
 	c.ctx = rules.NewContext(reading.WithTask(ctx, &c.source), cfg.Rules)
 	c.ctx = facts.NewContext(c.ctx, &c.facts)
 	if !cfg.Rules.OwnSizeLimits() {
@@ -45,7 +44,8 @@ func NewCore(ctx context.Context, cfg Config, history *checkpoint.History, env E
 		return nil, fmt.Errorf("restore task %v: %w", cfg.Task.Alias, err)
 	}
 	c.consumer.inheritPoison()
-	c.audit()
+	c.consumer.planUndo()
+	c.watchFields()
 	c.startFlow()
 	c.startPortions()
 	restored = true
@@ -80,7 +80,6 @@ func (c *Core) restore(h *checkpoint.History) error {
 		return err
 	}
 	c.savepoints.prepared = ctx
-	c.snapshots.watchFields()
 	if err := c.snapshots.restoreDescribed(h, own, keyed); err != nil {
 		return err
 	}

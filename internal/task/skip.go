@@ -149,8 +149,10 @@ func (d *source) Skips(step, record string, value []byte) bool {
 	}
 	if record == "" {
 		items := d.lost.Dropped
-		for o := range d.outputs.channels {
-			items += uint64(d.emitted(o))
+		if x := d.op.typed; x == nil || !x.MayHold(step) { // else what it has emitted depends on the list
+			for o := range d.outputs.channels {
+				items += uint64(d.emitted(o))
+			}
 		}
 		record = fmt.Sprintln(d.cfg.Instance, d.cfg.Task.Alias, items)
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/keyed"
 	"github.com/askback/askback/internal/operator"
@@ -12,7 +13,6 @@ import (
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/internal/stored/upgrade"
-	"github.com/askback/askback/internal/task/unsaved"
 	"github.com/askback/askback/topology"
 )
 
@@ -28,8 +28,7 @@ type snapshots struct {
 	fileEnv  FileEnv // nil unless env is one
 	writer   uint64  // see checkpoint.History
 	promoted bool
-	outdated bool             // the snapshot that it began with describes the state of another program
-	watches  []*unsaved.Watch // over the fields of the bolt that no snapshot holds
+	outdated bool // the snapshot that it began with describes the state of another program
 
 	era       int      // of the log; see LogWriter
 	capture   *capture // the snapshot under way
@@ -103,7 +102,10 @@ func (d *snapshots) freeze(full bool) {
 		d.fail(fmt.Errorf("snapshot %v: %w", d.cfg.Task.Alias, err))
 		return
 	}
-	d.findUnsaved()
+	if err := d.findUnsaved(); err != nil {
+		d.fail(bolt.Permanent(err))
+		return
+	}
 	if full = d.freezeKeyed(full || d.chain == 0, own); full {
 		d.chain, d.added, d.sinceFull = 0, 0, 0
 	}
@@ -248,33 +250,6 @@ func (d *snapshots) logLost() {
 	d.capture, d.chain, d.source.positions = nil, 0, nil
 	d.storedEpoch, d.safeEpoch = 0, 0
 	d.handle(recovery.Event{Kind: recovery.LogLost})
-}
-
-// watchFields begins to watch the fields of a bolt, or of those steps of an operator, that keep neither keyed state nor a
-// snapshot.
-func (d *snapshots) watchFields() {
-	if d.cfg.OnUnsaved == nil || d.cfg.Task.Operator.System {
-		return
-	}
-	watch := func(step string, op any) {
-		if w := unsaved.New(step, op); w != nil {
-			d.watches = append(d.watches, w)
-		}
-	}
-	if d.op.composed != nil {
-		d.op.composed.Unsaved(watch)
-	} else if d.op.bolt != nil && d.op.snapshotter == nil && !d.store.Used() { // a spout has its position
-		watch("", d.op.bolt)
-	}
-}
-
-// findUnsaved reports the fields that have changed between snapshots.
-func (d *snapshots) findUnsaved() {
-	for _, w := range d.watches {
-		for _, f := range w.Look() {
-			d.cfg.OnUnsaved(f)
-		}
-	}
 }
 
 // encode returns the core's own part of a snapshot: counts, routing cursors, and from at on the operator's position or state.

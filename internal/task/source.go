@@ -104,6 +104,9 @@ func (d *source) poll() bool {
 	if d.cfg.Wake != nil && d.op.hasEffects(d.cfg.Task) {
 		defer d.boundPoll().Stop()
 	}
+	if skips := d.cfg.Skips(); len(skips) > 0 && d.op.typed != nil {
+		d.op.typed.HoldFor(skips)
+	}
 	d.beginRun()
 	for n := range d.calls {
 		err := d.op.spout.Next(d.ctx, d.outputs.main)

@@ -92,6 +92,7 @@ func (in *instance) restore() error {
 	cfg := task.Config{
 		Plan: h.plan, Task: s.task, Strategy: in.machine, Settings: settings, FrameSize: frameSize, Now: h.Now, Rand: h.chance.Uint64,
 		Panics: &s.panics, Recycle: func(raw []byte) { clear(raw) }, Rules: h.rules, Deploy: func() uint64 { return h.deploy },
+		WatchFields: true,
 	}
 	if !s.task.Operator.System {
 		cfg.Orders = in.orders
@@ -262,7 +263,7 @@ func (h *Harness) failed(s *slot, err error) {
 	var named *bolt.TupleError
 	var panicked *bolt.PanicError
 	switch {
-	case errors.As(err, &back):
+	case errors.As(err, &back), errors.Is(err, task.ErrUndo):
 	case bolt.IsOutage(err):
 		s.restartAt = h.now.Add(min(5*time.Second, 10*time.Millisecond<<min(s.failures, 10)))
 		s.failures++

@@ -24,7 +24,6 @@ import (
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/internal/task/migrate"
-	"github.com/askback/askback/internal/task/unsaved"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/tuple"
 )
@@ -102,13 +101,11 @@ func (w *worker) options(alias msgid.Alias) executor.Options {
 			MaxPayload: w.transport.MaxPayload(), Log: w.log.Logger, Strategy: w.strategy.New,
 			Local:  func(other msgid.Alias) bool { return (*w.local.Load())[other] },
 			Orders: w.orders.Load, Rules: rulesOf(w.core.Assignment()),
-			Skips:     func() []string { return *w.skips.Load() },
-			Inactive:  func() bool { return w.inactive(alias) },
-			StateDir:  filepath.Join(w.launch.StateDir, alias.String()),
-			OnWarning: func(step, text string) { w.warn(alias, step, text) },
-			OnUnsaved: func(f unsaved.Finding) {
-				w.log.Warn("unsaved state?", zap.Stringer("task", alias), zap.Stringer("field", f))
-			},
+			Skips:       func() []string { return *w.skips.Load() },
+			Inactive:    func() bool { return w.inactive(alias) },
+			StateDir:    filepath.Join(w.launch.StateDir, alias.String()),
+			OnWarning:   func(step, text string) { w.warn(alias, step, text) },
+			WatchFields: true,
 		},
 		Transport:    w.transport,
 		Incarnations: w.tasklog,

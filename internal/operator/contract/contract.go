@@ -93,7 +93,7 @@ type Declarer[C any] interface {
 type Composed interface {
 	// Culprit returns the step whose call has panicked, and its tuple in words; "" if there is none.
 	Culprit() (step, tuple string)
-	// Unsaved calls yield for each step that has neither keyed state nor a snapshot.
+	// Unsaved calls yield for each step that has no snapshot of its own.
 	Unsaved(yield func(step string, part any))
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/askback/askback/internal/keyed"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/timeline"
 	"github.com/askback/askback/state"
@@ -39,8 +40,15 @@ func OpenLifetimes(x operator.Host, ctx state.Opener, name string, after time.Du
 	l.unstamped, errs[1] = state.Open[string, bool](own, "unstamped")
 	l.fallback, errs[2] = state.Open[string, int64](own, "fallback")
 	l.clock, errs[3] = state.Open[string, int64](own, "clock")
+	if err := errors.Join(errs[:]...); err != nil {
+		return l, err
+	}
 	timeline.Follow(l.due, l.written)
-	return l, errors.Join(errs[:]...)
+	(*keyed.Map)(l.written).OnUndo(func(r keyed.Row, gone bool) {
+		l.ranks = nil
+		l.due.Undone(r, gone)
+	})
+	return l, nil
 }
 
 // Tables returns those of the lifetimes, with names that begin with that of their state.

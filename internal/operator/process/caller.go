@@ -29,9 +29,6 @@ func (p *Task) track(k *keys, m *keyed.Map) (err error) {
 	return err
 }
 
-// audit has the use of a state or of timers audited.
-func (p *Task) audit(m *keyed.Map) { (*keyed.Store)(p.own.State()).Auditor().Add(m) }
-
 // call gives a value to the processor.
 func (p *Task) call(l *lane, v operator.Ref) error {
 	if p.ties.open {
@@ -48,9 +45,27 @@ func (p *Task) call(l *lane, v operator.Ref) error {
 	default:
 		p.caller.ForAny()
 	}
+	if p.journal != nil {
+		p.journal.Begin()
+	}
 	err := l.call(v)
 	p.caller.ForNobody()
+	switch {
+	case p.journal == nil:
+	case err == nil && !p.x.Failed():
+		p.journal.Commit()
+	default:
+		p.undo()
+	}
 	return err
+}
+
+// undo takes back what a failed call has done to state, timers and the lifetimes of keys.
+func (p *Task) undo() {
+	p.journal.Undo()
+	if p.kept != nil {
+		p.reach, _ = p.kept.Get("reach")
+	}
 }
 
 // missed implements keyed.Caller.Missed. Earlier releases rescaled state whose keys have the type of

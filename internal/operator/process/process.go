@@ -42,8 +42,9 @@ type Task struct {
 	lanes []lane
 	edge  int // of the value that comes to a port with several edges
 
-	caller keyed.Caller
-	key    []byte // of the running call
+	caller  keyed.Caller
+	key     []byte         // of the running call
+	journal *keyed.Journal // nil unless the task goes on after a failed call
 
 	timers    []*Timers
 	lifetimes []*expiry.Lifetimes
@@ -77,6 +78,9 @@ func New(x operator.Host, s Spec, open func(bolt.Context) error) (*Task, *operat
 	p := &Task{Spec: s, x: x, Time: expiry.Time{Now: timeline.Min, Mark: timeline.Min, Call: expiry.Call{At: timeline.Min}, Clock: x.Now}}
 	prepare := func(ctx bolt.Context) error {
 		p.own, p.caller.Missed = ctx, p.missed
+		if p.HasPolicy && x.Rules().UndoesFailedCalls() {
+			p.journal = (*keyed.Store)(ctx.State()).Journal()
+		}
 		if p.divisible() {
 			(*keyed.Store)(x.ForUser().State()).CalledBy(&p.caller)
 		}

@@ -64,7 +64,9 @@ func OpenState[V any](p *Task, name string, typ reflect.Type, key operator.Ref) 
 	s := &State{keys: k, Detach: operator.TypeOf[V]().Detach(), p: p, name: name}
 	p.Copies = p.Copies || s.Detach != nil
 	s.values = (*keyed.Map)(values)
-	p.audit(s.values)
+	if err := (*keyed.Store)(p.own.State()).Entrust(s.values); err != nil {
+		return nil, nil, err
+	}
 	if err := p.track(&s.keys, s.values); err != nil {
 		return nil, nil, err
 	}
@@ -78,12 +80,8 @@ func OpenState[V any](p *Task, name string, typ reflect.Type, key operator.Ref) 
 // errOpenedLate occurs when a method opens timers or expiring state. Time would not pass for them, and no restore would find them.
 var errOpenedLate = errors.New("the step is running already: open it in the processor's method Open(*stream.Context) error")
 
-// Expire has the keys expire. Remove deletes the value of one.
-func (s *State) Expire(after time.Duration, remove func(key string)) (err error) {
-	forget := func(key string) {
-		remove(key)
-		s.values.Excuse(key)
-	}
+// Expire has the keys expire. Forget deletes the value of one.
+func (s *State) Expire(after time.Duration, forget func(key string)) (err error) {
 	switch p := s.p; {
 	case p.opened:
 		return errOpenedLate

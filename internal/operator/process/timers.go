@@ -43,7 +43,11 @@ func (p *Task) OpenTimers(name string, typ reflect.Type, key operator.Ref, fire 
 	if err := p.track(&t.keys, (*keyed.Map)(t.Times)); err != nil {
 		return nil, err
 	}
-	p.audit((*keyed.Map)(t.Times))
+	(*keyed.Map)(t.Times).OnUndo(func(r keyed.Row, gone bool) {
+		if gone || !p.ended { // else the timer was not due to fire
+			t.due.Undone(r, gone)
+		}
+	})
 	t.due = p.x.Index().Queue(name)
 	timeline.Follow(t.due, t.Times)
 	if p.keyedBy(&t.keys) {

@@ -51,7 +51,14 @@ func openMaps(in *state.Store) (maps, error) {
 	heads, err1 := state.Open[string, head](in.Within("heads"), mapName)
 	roots, err2 := state.Open[string, [2]Set](in.Within("roots"), mapName)
 	pages, err3 := state.Open[uint64, Set](in.Within("pages"), mapName)
-	return maps{(*keyed.Map)(heads), (*keyed.Map)(roots), (*keyed.Map)(pages)}, errors.Join(err1, err2, err3)
+	if err := errors.Join(err1, err2, err3); err != nil {
+		return maps{}, err
+	}
+	all := maps{(*keyed.Map)(heads), (*keyed.Map)(roots), (*keyed.Map)(pages)}
+	for _, m := range []*keyed.Map{all.heads, all.roots, all.pages} {
+		m.Derived()
+	}
+	return all, nil
 }
 
 // Open opens the maps in a step's part of the task's store. The index moves there when the store has

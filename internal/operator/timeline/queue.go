@@ -1,6 +1,9 @@
 package timeline
 
-import "github.com/askback/askback/state"
+import (
+	"github.com/askback/askback/internal/keyed"
+	"github.com/askback/askback/state"
+)
 
 // A Queue is a set of an Index that tells what is due next. Most items are the time and the number
 // of an entry of some map. It remembers its first leaf, and that of the last addition, so most calls
@@ -236,6 +239,16 @@ func Follow[V any](q *Queue, m *state.Map[string, V]) {
 	q.live, q.has = m.Len, func(number uint64) bool {
 		_, v := m.ByNumber(number)
 		return v != nil
+	}
+}
+
+// Undone follows keyed.Map.OnUndo of a map of times, whose entries are the queue's items.
+func (q *Queue) Undone(r keyed.Row, gone bool) {
+	it := Item{At: *(*int64)(r.Value), Number: r.Number}
+	if gone {
+		q.Delete(it)
+	} else {
+		q.Put(it)
 	}
 }
 

@@ -1,13 +1,19 @@
-// Package unsaved finds fields of an operator that look like state which no snapshot holds. A restored task begins with the
-// zero value of such a field, so that what it counted is lost.
+// Package unsaved finds the fields of an operator that accumulate, although no snapshot holds them. A restored task
+// begins with the zero value of such a field, so what it has counted or collected is lost.
 //
-//	w := unsaved.New("", op)      // after Prepare
-//	for _, f := range w.Look() {  // at each snapshot
-//		log.Warn(f.String())
-//	}
+//	w := unsaved.New("", op)  // after the restore
+//	w.Look()                  // between calls
+//	err := w.Err()            // at each snapshot
 //
-// Whether a field is state cannot be known: a cache or a statistic changes, too. So a finding is a question, is made once for
-// each field, and can be answered with the tag `askback:"transient"`.
+// A field accumulates if it changes twice in one of these ways:
+//
+//   - a number takes another value;
+//   - in a map of numbers, a key gets another value;
+//   - a set, which is a map of struct{} or of true, gains a key;
+//   - a slice, or one in a map, gets longer and keeps its elements.
+//
+// So a cache, whose entries come and go but never change, does not count. Neither does a buffer, a string, a nested
+// struct, what a pointer leads to, or any field of a struct with a lock. The tag `askback:"transient"` exempts a field.
 package unsaved
 
 import (
@@ -16,153 +22,202 @@ import (
 	"math"
 	"reflect"
 	"strings"
+	"unsafe"
 )
 
-// A Finding is a field that has changed between snapshots.
-type Finding struct {
-	Step  string // of a composed operator; "" for one that is not
-	Type  string // of the operator
-	Field string
-}
-
-// String returns the question, with the remedies.
-func (f Finding) String() string {
-	step := ""
-	if f.Step != "" {
-		step = fmt.Sprintf("step %q: ", f.Step)
-	}
-	return fmt.Sprintf("%sfield %s of %s changes, and no snapshot holds it: is it state? A restored task begins with its zero value: "+
-		"keep it in state.Open or make the operator a bolt.Snapshotter; if it may be lost, tag it `askback:\"transient\"`", step, f.Field, f.Type)
-}
-
-// A Watch compares the fields of one operator from snapshot to snapshot. It belongs to one goroutine, that of the task.
+// A Watch compares the fields of one operator from look to look. It belongs to the task's goroutine.
 type Watch struct {
 	step   string
-	value  reflect.Value // the struct
-	fields []field
-	seed   maphash.Seed
+	typ    reflect.Type
+	fields []*field
 }
 
 type field struct {
-	index   []int
 	name    string
-	last    uint64
-	changes int // how many looks have found another value
+	value   reflect.Value
+	last    mark
+	keys    []reflect.Value // some of a map
+	marks   []mark          // of their values
+	changes int
 }
 
-// enough is how often a field must be found changed: what is set once, with the first tuple, is no state as a rule.
-const enough = 2
+// A mark is what is remembered of a value: its length if it has one, and a fingerprint.
+type mark struct {
+	len int
+	sum uint64
+}
 
-// New returns the watch over an operator as it is now. It returns nil for one without fields that could be watched: it is no
-// pointer to a struct, or its fields are guarded, so that other goroutines may change them.
+const (
+	enough      = 2  // changes of a field: what is set once, with the first tuple, is no state
+	watchedKeys = 32 // of a map
+)
+
+var seed = maphash.MakeSeed()
+
+// New returns the watch over an operator as it is now. It returns nil if the operator is no pointer to a struct, has no
+// field that could accumulate, or has a lock, so that other goroutines may change its fields.
 func New(step string, op any) *Watch {
 	v := reflect.ValueOf(op)
 	if v.Kind() != reflect.Pointer || v.IsNil() || v.Elem().Kind() != reflect.Struct {
 		return nil
 	}
-	w := &Watch{step: step, value: v.Elem(), seed: maphash.MakeSeed()}
-	if !w.collect(w.value.Type(), nil, "") || len(w.fields) == 0 {
+	w := &Watch{step: step, typ: v.Type().Elem()}
+	if !w.collect(v.Elem(), "") || len(w.fields) == 0 {
 		return nil
 	}
-	for i := range w.fields {
-		w.fields[i].last = w.print(&w.fields[i])
+	for _, f := range w.fields {
+		f.note()
 	}
 	return w
 }
 
-// collect gathers the fields of a struct, those of embedded structs among them. It returns false for one with a lock.
-func (w *Watch) collect(t reflect.Type, index []int, prefix string) bool {
-	for i := range t.NumField() {
-		f := t.Field(i)
-		at := append(index[:len(index):len(index)], i)
+// collect gathers the fields of a struct, with those of embedded structs. It returns false for one with a lock.
+func (w *Watch) collect(v reflect.Value, prefix string) bool {
+	for i := range v.NumField() {
+		f := v.Type().Field(i)
+		value := reflect.NewAt(f.Type, unsafe.Pointer(v.Field(i).UnsafeAddr())).Elem()
 		switch {
-		case f.Type.PkgPath() == "sync" || f.Type.PkgPath() == "sync/atomic":
+		case isLock(f.Type):
 			return false
 		case f.Tag.Get("askback") == "transient":
 		case f.Anonymous && f.Type.Kind() == reflect.Struct:
-			if !w.collect(f.Type, at, prefix+f.Name+".") {
+			if !w.collect(value, prefix+f.Name+".") {
 				return false
 			}
-		case holds(f.Type):
-			w.fields = append(w.fields, field{index: at, name: prefix + f.Name})
+		case accumulates(f.Type), f.Type.Kind() == reflect.Map && (isSet(f.Type) || accumulates(f.Type.Elem())):
+			w.fields = append(w.fields, &field{name: prefix + f.Name, value: value})
 		}
 	}
 	return true
 }
 
-// holds reports whether a value of a type can be state by itself. What a pointer, an interface, a channel or a function leads to
-// belongs to others as well, and is not looked at.
-func holds(t reflect.Type) bool {
-	switch t.Kind() {
-	case reflect.Pointer, reflect.Interface, reflect.Chan, reflect.Func, reflect.UnsafePointer:
-		return false
-	case reflect.Struct:
-		for i := range t.NumField() {
-			if holds(t.Field(i).Type) {
-				return true
-			}
-		}
-		return false
-	case reflect.Array:
-		return holds(t.Elem())
+func isLock(t reflect.Type) bool {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+		return t.PkgPath() == "sync"
 	}
-	return true
+	return t.PkgPath() == "sync" || t.PkgPath() == "sync/atomic"
 }
 
-// Look returns the fields that have changed often enough by now, each once.
-func (w *Watch) Look() (found []Finding) {
-	if w == nil {
-		return nil
+// accumulates reports whether a type is a number, or a slice other than one of bytes.
+func accumulates(t reflect.Type) bool {
+	if t.Kind() == reflect.Slice {
+		return t.Elem().Kind() != reflect.Uint8
 	}
-	left := w.fields[:0]
+	return reflect.Int <= t.Kind() && t.Kind() <= reflect.Float64
+}
+
+func isSet(t reflect.Type) bool { return t.Elem().Size() == 0 || t.Elem().Kind() == reflect.Bool }
+
+// Look compares the fields with the last look.
+func (w *Watch) Look() {
 	for _, f := range w.fields {
-		if now := w.print(&f); now != f.last {
-			f.last = now
+		if f.accumulated() {
 			f.changes++
+		} else if f.value.Kind() == reflect.Slice && markOf(f.value, f.value.Len()) != f.last {
+			f.changes = math.MinInt // it was overwritten, so it is a buffer
 		}
-		if f.changes >= enough && !w.value.FieldByIndex(f.index).IsZero() {
-			found = append(found, Finding{Step: w.step, Type: strings.TrimPrefix(w.value.Type().String(), "*"), Field: f.name})
+		f.note()
+	}
+}
+
+// Err returns an error that names a field which has accumulated, and holds something; nil if there is none.
+func (w *Watch) Err() error {
+	for _, f := range w.fields {
+		if f.changes < enough || f.last == (mark{}) {
 			continue
 		}
-		left = append(left, f)
+		step := ""
+		if w.step != "" {
+			step = fmt.Sprintf("step %q: ", w.step)
+		}
+		return fmt.Errorf("%sfield %s of %s changes, and no snapshot holds it, so a restart would lose it: keep it in "+
+			"keyed state (stream.OpenState, state.Open) or in a bolt.Snapshotter; if it may be lost, tag it "+
+			"`askback:\"transient\"`", step, f.name, strings.TrimPrefix(w.typ.String(), "*"))
 	}
-	w.fields = left
-	return found
+	return nil
 }
 
-// print returns a fingerprint of a field.
-func (w *Watch) print(f *field) uint64 {
-	var h maphash.Hash
-	h.SetSeed(w.seed)
-	add(&h, w.value.FieldByIndex(f.index))
-	return h.Sum64()
+func (f *field) accumulated() bool {
+	v := f.value
+	switch {
+	case v.Kind() != reflect.Map:
+		return grown(v, f.last)
+	case isSet(v.Type()):
+		return v.Len() > f.last.len
+	}
+	for i, key := range f.keys {
+		if now := v.MapIndex(key); now.IsValid() && grown(now, f.marks[i]) {
+			return true
+		}
+	}
+	return false
 }
 
-// add adds a value to a fingerprint: of maps and slices the length only, which costs nothing however large they are.
-func add(h *maphash.Hash, v reflect.Value) {
-	switch v.Kind() {
-	case reflect.Bool:
-		maphash.WriteComparable(h, v.Bool())
-	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
-		maphash.WriteComparable(h, v.Int())
-	case reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64, reflect.Uintptr:
-		maphash.WriteComparable(h, v.Uint())
-	case reflect.Float32, reflect.Float64:
-		maphash.WriteComparable(h, math.Float64bits(v.Float()))
-	case reflect.Complex64, reflect.Complex128:
-		maphash.WriteComparable(h, math.Float64bits(real(v.Complex())))
-		maphash.WriteComparable(h, math.Float64bits(imag(v.Complex())))
-	case reflect.String:
-		_, _ = h.WriteString(v.String()) // it never fails
-	case reflect.Map, reflect.Slice:
-		maphash.WriteComparable(h, v.Len())
-	case reflect.Struct:
+// grown reports whether a number has changed, or a slice has been appended to.
+func grown(v reflect.Value, last mark) bool {
+	if v.Kind() == reflect.Slice {
+		return v.Len() > last.len && markOf(v, last.len) == last
+	}
+	return markOf(v, 0) != last
+}
+
+// note remembers the field as it is.
+func (f *field) note() {
+	v := f.value
+	if v.Kind() != reflect.Map {
+		f.last = markOf(v, lengthOf(v))
+		return
+	}
+	f.last, f.keys, f.marks = mark{len: v.Len()}, f.keys[:0], f.marks[:0]
+	for entries := v.MapRange(); len(f.keys) < watchedKeys && entries.Next(); {
+		value := entries.Value()
+		if value.Kind() == reflect.Bool && !value.Bool() {
+			f.changes = math.MinInt // it holds answers, so it is a cache
+		}
+		f.keys, f.marks = append(f.keys, entries.Key()), append(f.marks, markOf(value, lengthOf(value)))
+	}
+}
+
+func lengthOf(v reflect.Value) int {
+	if v.Kind() == reflect.Slice {
+		return v.Len()
+	}
+	return 0
+}
+
+// markOf returns the mark of a number, or of the first n elements of a slice. It looks at the ends of these only.
+func markOf(v reflect.Value, n int) mark {
+	switch {
+	case v.Kind() != reflect.Slice:
+		return mark{sum: sumOf(v)}
+	case n == 0:
+		return mark{}
+	}
+	return mark{n, maphash.Comparable(seed, [2]uint64{sumOf(v.Index(0)), sumOf(v.Index(n - 1))})}
+}
+
+// sumOf returns the fingerprint of a value, without following its pointers. That of a number is 0 only for zero.
+func sumOf(v reflect.Value) (sum uint64) {
+	switch kind := v.Kind(); {
+	case v.CanInt():
+		return uint64(v.Int())
+	case v.CanUint():
+		return v.Uint()
+	case v.CanFloat():
+		return math.Float64bits(v.Float())
+	case kind == reflect.String:
+		return maphash.String(seed, v.String())
+	case kind == reflect.Slice && v.Type().Elem().Kind() == reflect.Uint8:
+		return maphash.Bytes(seed, v.Bytes())
+	case kind == reflect.Slice || kind == reflect.Map || kind == reflect.Pointer:
+		return uint64(v.Pointer())
+	case kind == reflect.Interface:
+		return sumOf(v.Elem())
+	case kind == reflect.Struct:
 		for i := range v.NumField() {
-			add(h, v.Field(i))
-		}
-	case reflect.Array:
-		for i := range min(v.Len(), 64) {
-			add(h, v.Index(i))
+			sum = maphash.Comparable(seed, [2]uint64{sum, sumOf(v.Field(i))})
 		}
 	}
+	return sum
 }

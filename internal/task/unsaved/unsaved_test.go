@@ -15,43 +15,54 @@ type base struct{ inherited int }
 // operator has fields of all kinds.
 type operator struct {
 	base
-	n      int
 	rate   float64
-	word   string
+	counts map[string]int
 	seen   map[string]bool
+	lists  map[string][]int
 	rows   []string
-	nested struct{ deep [2]uint8 }
-	flag   bool
-	cached int `askback:"transient"`
-	other  *operator
-	buffer *bytes.Buffer
-	call   func()
-	any    any
-	fixed  int
+
+	once    int
+	tagged  int `askback:"transient"`
+	word    string
+	cache   map[string]int
+	answers map[string]bool
+	scratch []string
+	raw     []byte
+	buffer  bytes.Buffer
+	other   *operator
 }
 
-// Each field that changes between looks is found, once, and none that is fixed, tagged, set only once, or leads elsewhere.
-func TestLook(t *testing.T) {
-	op := &operator{fixed: 7, seen: map[string]bool{}, buffer: &bytes.Buffer{}}
-	w := unsaved.New("step", op)
-	var found []string
-	for i := range 5 {
-		op.inherited, op.n, op.rate, op.word = i+1, i+1, float64(i)+.5, strings.Repeat("x", i+1)
-		op.seen[op.word], op.rows = true, append(op.rows, op.word)
-		op.nested.deep[1]++
-		op.flag, op.cached, op.other, op.any = true, i+1, &operator{}, i
-		op.call = func() {}
-		op.buffer.WriteByte('x')
-		for _, f := range w.Look() {
-			found = append(found, f.Field)
-			if text := f.String(); i == 0 || !strings.Contains(text, `step "step"`) || !strings.Contains(text, "unsaved_test.operator") || !strings.Contains(text, "?") {
-				t.Errorf("look %d: %s", i, text)
-			}
+// A field that counts or collects is found. Caches, buffers and fields that are tagged or set once are not.
+func TestWatch(t *testing.T) {
+	for field, change := range map[string]func(op *operator, word string){
+		"base.inherited": func(op *operator, _ string) { op.inherited++ },
+		"rate":           func(op *operator, _ string) { op.rate += .5 },
+		"counts":         func(op *operator, _ string) { op.counts["a"]++ },
+		"seen":           func(op *operator, word string) { op.seen[word] = true },
+		"lists":          func(op *operator, _ string) { op.lists["a"] = append(op.lists["a"], 1) },
+		"rows":           func(op *operator, word string) { op.rows = append(op.rows, word) },
+		"": func(op *operator, word string) {
+			op.once, op.word, op.other = 7, word, &operator{rate: float64(len(word))}
+			op.tagged++
+			op.cache[word], op.answers[word] = len(word), len(word)%2 == 0
+			op.scratch = append(op.scratch[:0], slices.Repeat([]string{word}, len(word))...)
+			op.raw = append(op.raw, word...)
+			op.buffer.WriteString(word)
+		},
+	} {
+		op := &operator{
+			counts: map[string]int{}, seen: map[string]bool{}, lists: map[string][]int{},
+			cache: map[string]int{}, answers: map[string]bool{},
 		}
-	}
-	slices.Sort(found)
-	if want := []string{"base.inherited", "n", "nested", "rate", "rows", "seen", "word"}; !slices.Equal(found, want) {
-		t.Errorf("found %q, want %q", found, want)
+		w := unsaved.New("step", op)
+		for i := range 5 {
+			change(op, strings.Repeat("x", i+1))
+			w.Look()
+		}
+		want := `step "step": field ` + field + " of unsaved_test.operator"
+		if err := w.Err(); (err == nil) != (field == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("field %q: %v", field, err)
+		}
 	}
 }
 
@@ -69,9 +80,5 @@ func TestNotWatched(t *testing.T) {
 		if w := unsaved.New("", op); w != nil {
 			t.Errorf("%T is watched", op)
 		}
-	}
-	var w *unsaved.Watch
-	if got := w.Look(); got != nil {
-		t.Error(got)
 	}
 }

@@ -29,20 +29,10 @@ func expired(t *testing.T) *stream.Topology {
 	return top
 }
 
-// pointerKeys returns a topology whose state cannot be restored.
-func pointerKeys(*testing.T) *stream.Topology {
-	type seen struct{ By map[*int]bool }
-	top := stream.New("pointers")
-	keyed := stream.KeyBy(stream.From(top, "in", stream.Slice(1, 2)), func(n int) int { return n })
-	stream.Aggregate(keyed, "seen", func(*seen, int) {}).Parallel(2)
-	return top
-}
-
 // A warning reaches the logger of its own run and no other. Without one it reaches the default logger.
 func TestWarningsReachTheGivenLogger(t *testing.T) {
 	for want, build := range map[string]func(*testing.T) *stream.Topology{
-		"AcceptLoss goes on":   expired,
-		"pointers as its keys": pointerKeys,
+		"AcceptLoss goes on": expired,
 	} {
 		t.Run(want, func(t *testing.T) {
 			var process lines

@@ -114,7 +114,7 @@ func TestUndrainedExpiry(t *testing.T) {
 	})
 }
 
-// Changes that docs/state.md lists as working can be rolled back.
+// Changes that docs/lifecycle.md lists as working can be rolled back.
 func TestRollbackOfAWorkingChange(t *testing.T) {
 	t.Parallel()
 	for name, next := range map[string]func(*job) *stream.Topology{

@@ -73,7 +73,7 @@ type (
 		Odd   uint64 `msgpack:"a b:}"`
 		Hash  [2]byte
 		Raw   []byte
-		Skip  int   `msgpack:"-"`
+		Skip  int   `msgpack:"-" askback:"transient"`
 		Cache *rich `askback:"-"`
 		Conns []any `askback:"-"`
 	}

@@ -128,8 +128,6 @@ func (u *ui) event(e askback.Event) {
 	switch e.Kind {
 	case askback.StoreFailed, askback.StoreBack:
 		what = "log"
-	case askback.UnsavedState:
-		what = "hint"
 	}
 	u.line(what, "%v", e)
 }

@@ -1,0 +1,149 @@
+package task
+
+import (
+	"bytes"
+	"errors"
+	"time"
+
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/keyed"
+	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/msgid"
+	"github.com/askback/askback/tuple"
+)
+
+// A task that goes on after a failed call takes back its changes of state:
+//
+//	keyed state of a bolt, a sink or a Process    by a keyed.Journal; a Process has its own
+//	a small Snapshotter                           by Restore, from a Snapshot before each call
+//	a larger one, and the library's other steps   by a restart of the task
+//
+// Without an error policy a failure ends the incarnation, and nothing here is needed.
+
+// ErrUndo ends an incarnation whose state a failed call may have changed. The next one begins after Panics.Pause, and
+// tries the tuple again or gives it up.
+var ErrUndo = errors.New("the task restarts to undo a failed call")
+
+// smallSnapshot is the size in bytes up to which a Snapshotter is copied before each call.
+const smallSnapshot = 4 << 10
+
+// An undo holds the state of an operator as the running call has found it.
+type undo struct {
+	active  bool
+	journal *keyed.Journal // may be nil
+	own     []ownState
+	unknown bool // a snapshot was too large, or has failed
+}
+
+// An ownState is a Snapshotter with its snapshot before the running call.
+type ownState struct {
+	bolt.Snapshotter
+	before []byte
+}
+
+// planUndo follows the restore of the operator.
+func (c *consumer) planUndo() {
+	op, u := &c.op, &c.undo
+	if op.bolt == nil || !survivesErrors(c.cfg.Task.Operator) || !c.cfg.Rules.UndoesFailedCalls() {
+		return
+	}
+	u.active = true
+	if op.typed == nil || op.typed.HasSink() {
+		u.journal = c.maps.Journal()
+	}
+	add := func(_ string, b bolt.Bolt) { u.add(b) }
+	switch {
+	case op.typed != nil:
+		u.add(op.typed.Processor())
+	case c.cfg.Task.Sink(): // its Snapshot may write outside
+	case op.chain != nil:
+		op.chain.Parts(add)
+	default:
+		u.add(op.bolt)
+	}
+}
+
+// add adds user code that has a snapshot of its own. That of a Committer begins a transaction.
+func (u *undo) add(part any) {
+	_, commits := part.(bolt.Committer)
+	if s, saves := part.(bolt.Snapshotter); saves && !commits {
+		u.own = append(u.own, ownState{Snapshotter: s})
+	}
+}
+
+// begin precedes a call.
+func (u *undo) begin() {
+	if u.journal != nil {
+		u.journal.Begin()
+	}
+	for i := 0; i < len(u.own) && !u.unknown; i++ {
+		s := &u.own[i]
+		data, err := s.Snapshot()
+		s.before = append(s.before[:0], data...)
+		u.unknown = err != nil || len(data) > smallSnapshot
+	}
+}
+
+// commit follows a call that has succeeded.
+func (u *undo) commit() {
+	if u.journal != nil {
+		u.journal.Commit()
+	}
+}
+
+// rollback follows one that has failed. It reports whether the state is certainly as before.
+func (u *undo) rollback() bool {
+	if u.journal != nil {
+		u.journal.Undo()
+	}
+	for i := range u.own {
+		if u.unknown || !u.own[i].restore() {
+			return false
+		}
+	}
+	return true
+}
+
+// restore reports whether the state is as before. It checks, since a Restore may count on an empty bolt.
+func (s *ownState) restore() bool {
+	return s.unchanged() || s.Restore(bytes.Clone(s.before)) == nil && s.unchanged()
+}
+
+func (s *ownState) unchanged() bool {
+	now, err := s.Snapshot()
+	return err == nil && bytes.Equal(now, s.before)
+}
+
+// takeBack undoes a failed call, and reports whether that needs a restart. Only a strategy that keeps message ids
+// lets the next incarnation find the tuple again.
+func (c *consumer) takeBack() (restart bool) {
+	if !c.undo.active || c.sink.group.sink != nil {
+		return false
+	}
+	undone := c.undo.rollback()
+	if x := c.op.typed; x != nil && x.Irrevocable() {
+		undone = false
+	}
+	return !undone && c.cfg.Plan.Strategy.KeepsIDs()
+}
+
+// retryAfterRestart leaves the next try of a tuple to the next incarnation.
+func (c *consumer) retryAfterRestart(t tuple.Tuple) {
+	p := c.cfg.Panics
+	if p.tries == nil || len(p.tries) >= maxPoison {
+		p.tries = map[msgid.ID]int{}
+	}
+	p.tries[t.ID()], p.pause = c.retry.tries, c.cfg.Task.Operator.Retry.Backoff
+	c.fail(ErrUndo)
+}
+
+// giveUpAfterRestart has the next incarnation give a tuple up without a call.
+func (c *consumer) giveUpAfterRestart(t tuple.Tuple, err error) {
+	p := c.cfg.Panics
+	p.remember(poison{c.suspect(t), byBoth, recovery.Reason(err.Error())})
+	p.pause = 0
+	c.fail(ErrUndo)
+}
+
+// Pause returns how long the next incarnation waits after ErrUndo.
+func (p *Panics) Pause() time.Duration { return p.pause }
