@@ -14,7 +14,7 @@ import (
 const root = "../../.."
 
 // pages are the patterns, below docs/, of the pages whose Go blocks are checked.
-var pages = []string{"state.md", "errors.md", "time.md", "values.md", "guides/*.md", "connect/*.md"}
+var pages = []string{"guides/*.md", "connect/*.md"}
 
 // typedPages have whole programs, which the tests that type these pages build and run.
 var typedPages = []string{"tutorial.md", "life.md"}

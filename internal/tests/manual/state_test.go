@@ -141,7 +141,7 @@ func moved(in stream.Stream[int], found func(any)) {
 	stream.Process("keep", func() *mover { return new(mover) }, stream.OnKeyed(stream.KeyBy(in, func(int) int { return 1 }), take)).Parallel(1)
 }
 
-// TestChanges tries the changes that docs/state.md lists: it drains one version, and goes on with
+// TestChanges tries the changes that docs/lifecycle.md lists: it drains one version, and goes on with
 // the next. After a refusal the first version must still go on.
 func TestChanges(t *testing.T) {
 	type (
