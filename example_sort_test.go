@@ -39,7 +39,7 @@ func Example_sort() {
 	readings := stream.From(t, "readings", stream.Slice(
 		meterReading{"gas", at(2), 15}, meterReading{"gas", at(1), 10}, meterReading{"gas", at(2), 15}, meterReading{"gas", at(3), 17}))
 	timed := stream.AssignTime(readings, "clock", meterReading.time, 5*time.Minute)
-	once := stream.KeyBy(timed, meterReading.meter).Deduplicate("once", time.Second)
+	once := stream.KeyBy(timed, meterReading.meter).Deduplicate("once", time.Second).DropLate()
 	sorted := stream.KeyBy(once, meterReading.meter).Sort("sort").DropLate()
 	usage := stream.Process("usage", func() *meterUsage { return new(meterUsage) },
 		stream.OnKeyed(stream.KeyBy(sorted, meterReading.meter), (*meterUsage).take))

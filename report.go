@@ -297,7 +297,7 @@ type Lateness struct {
 	Bound                       time.Duration
 	Behind                      uint64
 	Catch99, Catch999, CatchAll time.Duration // 99 %, 99.9 % and all of them; 0 if there are none
-	Ahead                       uint64        // values more than MaxAhead ahead of all others, which did not move event time
+	Ahead                       uint64        // values too far ahead, which did not move event time
 }
 
 // EventTime returns how far event time has come in each operator, in the order of the plan; nil if no step assigns event time.

@@ -37,6 +37,7 @@ type determinantLog struct {
 	replay   []entry // recorded by an earlier incarnation, to be repeated
 	gap      bool    // entries after these are missing: only a replay for a debugger begins nevertheless
 	givenUps int     // as many of them, at the most, are tuples given up
+	futures  int     // as many, at the most, are timestamps in the future
 }
 
 // An entry is one determinant.
@@ -60,7 +61,7 @@ func kindOf(d recovery.Determinant) entryKind { return requested + entryKind(d) 
 
 var (
 	givenUpKind = kindOf(recovery.DeterminantGivenUp)
-	lastKind    = shownKind
+	lastKind    = futureKind
 )
 
 // begins reports whether an entry starts a run of the operator; the entries that the run requested follow it.
@@ -88,7 +89,9 @@ func (l *determinantLog) add(e entry) {
 // or with the fresh one, which is recorded now.
 func (m *machine) onDeterminant(fresh entry) {
 	value := fresh.value
-	if m.Pessimism == recovery.Optimistic { // else the effects are recorded, not the determinants
+	if fresh.kind == futureKind {
+		value = m.judgeTimestamp(fresh)
+	} else if m.Pessimism == recovery.Optimistic { // else the effects are recorded, not the determinants
 		if recorded, ok := m.determinants.next(fresh); ok {
 			value = recorded
 		} else if m.determinants.lacks(fresh) {

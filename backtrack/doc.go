@@ -20,6 +20,7 @@
 //	ask.go           how a target asks for lost tuples, and how its source answers the ASK
 //	determinants.go  the log of what a replay could not repeat
 //	reads.go         the determinants of a spout with partitions
+//	future.go        the timestamps that were ahead of the clock
 //	logahead.go      the output of a spout that cannot read its input again
 //	notes.go         what an operator tells its next incarnation
 //	snapshot.go      when snapshots are taken, and their encoding

@@ -30,7 +30,12 @@ func (m *machine) onReadAsked(always bool) {
 	l.asked, l.reads = true, always
 	if k := l.nextRead(); k >= 0 {
 		m.Do.Add(recovery.Action{Kind: recovery.ReturnRead, Read: l.replay[k].reason})
-	} else if m.trial.on() {
+		return
+	}
+	if always {
+		m.dropFutures()
+	}
+	if m.trial.on() {
 		m.Do.Add(recovery.Action{Kind: recovery.ReturnRead})
 	}
 }

@@ -76,6 +76,9 @@ func (m *machine) restoreDeterminants(h *recovery.History) error {
 		if e.kind == givenUpKind {
 			l.givenUps++
 		}
+		if e.isFuture() {
+			l.futures++
+		}
 	}
 	// The program before may have ticked the operator. Its turns are repeated, and the record goes on in their form.
 	l.turns = l.turns || slices.ContainsFunc(l.replay, func(e entry) bool { return e.kind.begins() })

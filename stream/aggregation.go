@@ -2,9 +2,13 @@ package stream
 
 import (
 	"cmp"
+	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/askback/askback/internal/stored/rules"
 )
 
 // An Aggregation folds values of type T into an accumulator of type A, and makes a result of type R of that. An accumulator begins as the
@@ -25,7 +29,16 @@ type Aggregation[T, A, R any] struct {
 	problem string                                          // of the arguments of the function that made it
 	large   bool                                            // accumulators grow with the values
 	copies  bool                                            // Add copies the []byte that it keeps
-	former  *Aggregation[T, A, R]                           // what it was under the rules DistinctByEquality; nil: the same
+
+	former func(rules.Rules, *Aggregation[T, A, R]) // makes a copy what it was under earlier rules; may be nil
+}
+
+// under returns the aggregation as it is under the rules of a log.
+func (a Aggregation[T, A, R]) under(r rules.Rules) Aggregation[T, A, R] {
+	if a.former != nil && !r.RefusesRisks() {
+		a.former(r, &a)
+	}
+	return a
 }
 
 // A Number is a type that Sum and Mean can add.
@@ -38,14 +51,39 @@ func Fold[T, A any](add func(acc *A, v T), merge func(into, from *A)) Aggregatio
 	return Aggregation[T, A, A]{Add: add, Merge: merge}
 }
 
-// Sum adds a number of each value.
+// Sum adds a number of each value. The job fails if a sum does not fit into N, also if later values would bring it
+// back. Floats are rounded at each addition, so take integers for money, and prefer float64 to float32.
 func Sum[T any, N Number](of func(v T) N) Aggregation[T, N, N] {
 	return Aggregation[T, N, N]{
-		Add:     func(sum *N, v T) { *sum += of(v) },
-		Merge:   func(into, from *N) { *into += *from },
+		Add:     func(sum *N, v T) { *sum = plus(*sum, of(v)) },
+		Merge:   func(into, from *N) { *into = plus(*into, *from) },
 		name:    "Sum",
 		problem: missing("Sum", of != nil),
+		former: func(_ rules.Rules, a *Aggregation[T, N, N]) {
+			a.Add = func(sum *N, v T) { *sum += of(v) }
+			a.Merge = func(into, from *N) { *into += *from }
+		},
 	}
+}
+
+// plus adds two numbers. It panics if the sum wraps around, or if finite floats give an infinite one: the functions of
+// an Aggregation return no errors.
+func plus[N Number](a, b N) N {
+	sum, isFloat := a+b, N(1)/2 != 0
+	if isFloat && !finite(sum) && finite(a) && finite(b) || !isFloat && (sum < a) != (b < 0) {
+		panic(overflow[N]{})
+	}
+	return sum
+}
+
+func finite[N Number](n N) bool { return math.Abs(float64(n)) <= math.MaxFloat64 }
+
+// An overflow is the error of a sum of type N.
+type overflow[N Number] struct{}
+
+func (overflow[N]) Error() string {
+	return fmt.Sprintf("overflow: the sum does not fit into %T: have the function of Sum return a wider type, "+
+		"or add values of decimal.Decimal with Fold", N(0))
 }
 
 // A mean is the accumulator of Mean.
@@ -54,14 +92,18 @@ type mean struct {
 	Count int64
 }
 
-// Mean is the arithmetic mean of a number of each value.
+// Mean is the arithmetic mean of a number of each value. It adds them as float64, and fails as Sum does.
 func Mean[T any, N Number](of func(v T) N) Aggregation[T, mean, float64] {
 	return Aggregation[T, mean, float64]{
 		name:    "Mean",
 		problem: missing("Mean", of != nil),
-		Add:     func(m *mean, v T) { m.Sum, m.Count = m.Sum+float64(of(v)), m.Count+1 },
-		Merge:   func(into, from *mean) { into.Sum, into.Count = into.Sum+from.Sum, into.Count+from.Count },
+		Add:     func(m *mean, v T) { m.Sum, m.Count = plus(m.Sum, float64(of(v))), m.Count+1 },
+		Merge:   func(into, from *mean) { into.Sum, into.Count = plus(into.Sum, from.Sum), into.Count+from.Count },
 		Result:  func(m *mean) float64 { return m.Sum / float64(m.Count) },
+		former: func(_ rules.Rules, a *Aggregation[T, mean, float64]) {
+			a.Add = func(m *mean, v T) { m.Sum, m.Count = m.Sum+float64(of(v)), m.Count+1 }
+			a.Merge = func(into, from *mean) { into.Sum, into.Count = into.Sum+from.Sum, into.Count+from.Count }
+		},
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/operator/timeline"
+	"github.com/askback/askback/internal/stored/rules"
 )
 
 // Count counts the values.
@@ -79,7 +80,12 @@ func Both[T, A, B, R, S, U any](a Aggregation[T, A, R], b Aggregation[T, B, S], 
 		copies:  a.ownsBytes() && b.ownsBytes(),
 	}
 	if a.former != nil || b.former != nil {
-		two.former = new(Both(*cmp.Or(a.former, &a), *cmp.Or(b.former, &b), join))
+		two.former = func(r rules.Rules, to *Aggregation[T, bothOf[A, B], U]) {
+			was := Both(a.under(r), b.under(r), join)
+			if to.Add, to.Merge = was.Add, was.Merge; r.DistinctByEquality() {
+				to.Result = was.Result
+			}
+		}
 	}
 	if a.Merge != nil && b.Merge != nil {
 		two.Merge = func(into, from *bothOf[A, B]) {

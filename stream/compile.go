@@ -9,6 +9,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/operator/expiry"
 	"github.com/askback/askback/internal/stored/meaning"
 	"github.com/askback/askback/topology"
 )
@@ -34,6 +35,7 @@ func compile(t *Topology, parallel map[string]int) *topology.Builder {
 		c.checkEmission(n)
 		c.checkInOrder(n)
 		c.checkTable(n)
+		c.checkResults(n)
 	}
 	c.tieStreams()
 	if !slices.ContainsFunc(t.nodes, func(n *node) bool { return n.kind == source }) {
@@ -76,7 +78,8 @@ func (c *compiler) reject(step, format string, args ...any) {
 	c.problems = append(c.problems, &Error{Topology: c.t.name, Step: step, Problem: fmt.Sprintf(format, args...)})
 }
 
-// warn reports a step that runs, but hardly as its author means it to. The text ends with the remedy.
+// warn reports a step whose results are right, but come later or with fewer tasks than its author means them to. The
+// text ends with the remedy.
 func (c *compiler) warn(n *node, format string, args ...any) {
 	o := c.of[n]
 	o.warnings = append(o.warnings, fmt.Sprintf("step %q: ", n.name)+fmt.Sprintf(format, args...))
@@ -156,8 +159,8 @@ func (c *compiler) connect(n *node) {
 	if n.assigns && n.rounds == nil {
 		c.checkPartitions(n)
 	}
-	if n.state.Expires && !n.clocked && n.hasEventTime() && n.behindPartitions() && timesByOutput(n.ports[0]) == nil {
-		c.reject(n.name, "%v", errUnknownTimes)
+	if n.state.Expires && !n.clocked && n.hasEventTime() && timesByOutput(n.ports[0]) == nil {
+		c.refuse(n, "%v", expiry.ErrUnknownTimes)
 	}
 	if n.rejects() && (n.hasPolicy() || n.panics) {
 		c.reject(n.name, "a source takes neither Retry nor IncludePanics: it waits out outages by itself, and Drop or DeadLetters apply to records that it cannot decode")

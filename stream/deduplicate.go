@@ -18,13 +18,13 @@ import (
 // depend on how far one source is read ahead of another.
 //
 // If each source declares IdleAfter, the values that wait pass when all sources are idle. Event time stays, so nothing
-// is late because of that, but an earlier duplicate that comes afterwards loses, and the job warns. With CloseIdle
+// is late because of that, but an earlier duplicate that comes afterwards is the one that is dropped. With CloseIdle
 // event time moves to the last of the values. The step has that unasked if a later one would go on while the sources
 // are idle, by its own CloseIdle or with another source. Without IdleAfter the job warns if values wait for long.
 //
-// A value that has passed is forgotten when event time is d past it. A late value is compared with those that are
-// remembered, and passes at once if it is no duplicate of these. So a late duplicate of a forgotten value passes again.
-// The job warns of the first late value that passes after the step has forgotten any.
+// A value that has passed is forgotten when event time is d past it, so the step cannot vouch for a value behind the
+// watermark. It drops such a value if it remembers the original. Any other is late: a step must read these (Late), or
+// DropLate drops them. If repeats can come long after their timestamp, go ByProcessingTime.
 //
 // The stream must know when its values happened; see AssignTime and TimeBy. With ByProcessingTime the time of a value
 // is that of its arrival, and no value waits.
@@ -42,9 +42,16 @@ func (g *grouped) deduplicate(name string, d time.Duration, values *operator.Typ
 		n.goByClock(hundredth(d))
 	} else {
 		n.needsTimes(", or ByProcessingTime on the stream to go by the time of the machine")
+		late := n.computes(values)
+		late.tag = &tagging{name: "late", typ: values}
+		n.late = []*output{late}
 	}
 	n.make = func(x site) *operator.Part {
-		return order.Deduplicate(x.Host, x.ordered(read), d, x.push(out).At)
+		var tooLate func(operator.Ref)
+		if !n.clocked {
+			tooLate = x.pushLate(n.late[0])
+		}
+		return order.Deduplicate(x.Host, x.ordered(read), d, x.push(out).At, tooLate)
 	}
 	return out
 }

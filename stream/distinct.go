@@ -6,6 +6,7 @@ import (
 	"unsafe"
 
 	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/internal/stored/rules"
 )
 
 // Distinct counts the different results of f. Results are the same if they would be one key: every NaN is one value, -0 is 0,
@@ -17,7 +18,11 @@ func Distinct[T any, V comparable](f func(v T) V) Aggregation[T, map[V]bool, int
 		return plain
 	}
 	agg := distinct(f, identity)
-	agg.former = &plain
+	agg.former = func(r rules.Rules, a *Aggregation[T, map[V]bool, int]) {
+		if r.DistinctByEquality() {
+			*a = plain
+		}
+	}
 	return agg
 }
 

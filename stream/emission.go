@@ -6,19 +6,34 @@ import (
 	"github.com/askback/askback/internal/stored/meaning"
 )
 
-// checkEmission rejects Running before a step that is no fold, and warns of a fold whose results a sink waits for in vain.
+// checkEmission rejects Running before a step that is no fold, and refuses results that a sink waits for in vain.
 func (c *compiler) checkEmission(n *node) {
-	switch s := n.state; {
-	case s.Kind != meaning.Count && s.Kind != meaning.Reduce && s.Kind != meaning.Aggregate:
-		if slices.ContainsFunc(n.ports, func(p port) bool { return p.running }) {
-			c.reject(n.name, "Running is for Count, Reduce and Aggregate of a stream by key, without windows: leave it out")
-		}
-	case !s.Running && !s.Changes && !s.Expires:
-		before := n.ancestors()
-		if i := slices.IndexFunc(before, (*node).endless); i >= 0 && c.t.feedsSink(n.outputs[0]) {
-			c.warn(n, "it emits its results when its input ends, and source %q never ends: call Running, Every or ExpireAfter after KeyBy", before[i].name)
+	s, remedy := n.state, ""
+	folds := s.Kind == meaning.Count || s.Kind == meaning.Reduce || s.Kind == meaning.Aggregate
+	switch {
+	case !folds && slices.ContainsFunc(n.ports, func(p port) bool { return p.running }):
+		c.reject(n.name, "Running is for Count, Reduce and Aggregate of a stream by key, without windows: leave it out")
+		return
+	case folds && !s.Running && !s.Changes && !s.Expires:
+		remedy = "call Running, Every or ExpireAfter after KeyBy"
+	case s.Kind == meaning.AllTime && n.revisions == nil:
+		remedy = "take windows of a size, or call Early and read Revisions"
+	default:
+		return
+	}
+	if from := n.endlessSource(); from != nil && c.t.feedsSink(n.outputs[0]) {
+		c.refuse(n, "it emits its results when its input ends, and source %q never ends: %s", from.name, remedy)
+	}
+}
+
+// endlessSource returns a source before the step that is known never to end; nil if there is none.
+func (n *node) endlessSource() *node {
+	for _, before := range n.ancestors() {
+		if before.endless() {
+			return before
 		}
 	}
+	return nil
 }
 
 // An endlessSource is a Source that may know that it never ends.

@@ -51,10 +51,8 @@ func (g *grouped) setEvery(interval time.Duration) {
 // No late value is lost. It joins the open result of its key, or begins one. If it is d or more before that result, it
 // is a result of its own.
 //
-// If the stream does not know when its values happened, a key gets its time when event time moves next: the newest
-// watermark of the step's inputs, plus the bound of AssignTime. Keys then expire later than they should, by how the
-// watermarks come, and the job warns. TimeBy makes the results exact. With ByProcessingTime the time of a value is that
-// of its arrival.
+// The stream must know when its values happened; see AssignTime and TimeBy. With ByProcessingTime the time of a value
+// is that of its arrival.
 func (k Keyed[K, T]) ExpireAfter(d time.Duration) Keyed[K, T] {
 	k.g.setExpire(d)
 	k.g.read = readTime[T]
@@ -69,6 +67,7 @@ type Entry[K, V any] struct {
 
 // Count counts the values of each key. It emits the totals when its input has ended, in the order in which the keys came
 // first; with Every it emits changed totals meanwhile. With Running it emits a total for each value instead.
+// A job is refused if a sink would wait for the end of a source that never ends.
 func (k Keyed[K, T]) Count(name string) Stream[Entry[K, int64]] {
 	return streamOf[Entry[K, int64]](k.g.fold(name, meaning.Count, fold.Count(), operator.TypeOf[T](), operator.TypeOf[Entry[K, int64]](), true))
 }

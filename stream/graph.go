@@ -61,6 +61,7 @@ type node struct {
 	assigns   bool          // it assigns event time
 	bound     time.Duration // how late its values may come, if it does
 	maxAhead  time.Duration // of AssignTime
+	tolerance time.Duration // of AssignTime: how far a timestamp may be ahead of the clock
 	timed     bool          // it goes by the event time of its input: it has windows, or may have timers or keys that expire
 	clocked   bool          // it goes by processing time instead
 	closeIdle bool          // what waits for event time is closed when all sources are idle

@@ -42,7 +42,7 @@ var indexedSteps = map[string]func(j *indexedJob, k byUser){
 		noted(j, Revisions(Window(k, Sessions(j.span/20)).Lateness(j.span).DropLate().Count("it")))
 	},
 	"expiry":      func(j *indexedJob, k byUser) { noted(j, k.ExpireAfter(j.span).Count("it")) },
-	"deduplicate": func(j *indexedJob, k byUser) { noted(j, k.Deduplicate("it", j.span)) },
+	"deduplicate": func(j *indexedJob, k byUser) { noted(j, k.Deduplicate("it", j.span).DropLate()) },
 	"sort":        func(j *indexedJob, k byUser) { noted(j, k.Sort("it").DropLate()) },
 	"over": func(j *indexedJob, k byUser) {
 		noted(j, AggregateOver(k, "it", j.span, Collect(func(all []hit) []hit { return all })).DropLate())
@@ -218,6 +218,16 @@ func TestIndexChangesNoResult(t *testing.T) {
 		} {
 			t.Run(kind+"/"+name, func(t *testing.T) {
 				j.kind, j.span = kind, want.span
+				want := &want
+				if j.rules != rules.Latest { // other values are late under earlier rules
+					want = &indexedJob{kind: kind, span: j.span, rules: j.rules}
+					want.play(t, seed, func() {
+						if want.rules != rules.Latest {
+							want.rules = rules.Latest
+							want.restart(t)
+						}
+					})
+				}
 				j.play(t, seed, func() {
 					if maps, entries := j.indexed(); maps == 0 || (entries > 0) != (j.large > 0) {
 						t.Errorf("seed %d: under rules %d the index has %d maps and %d entries", seed, j.rules, maps, entries)

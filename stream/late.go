@@ -32,6 +32,10 @@ func (c *compiler) checkLate(n *node) {
 		problem = "no step reads the values that come too late to be sorted: read them with Late, or call DropLate"
 	case n.state.Kind == meaning.Over:
 		problem = "no step reads the values that come too late to be in a range: read them with Late, or call DropLate"
+	case n.state.Kind == meaning.Deduplicate:
+		c.refuse(n, "no step reads the values that come too late to be told from duplicates: "+
+			"read them with Late, call DropLate, or let the step go ByProcessingTime")
+		return
 	case len(n.late) == 1:
 		problem = "no step reads the values that come when their window is closed: " +
 			"read them with Late, or call DropLate"
@@ -73,7 +77,8 @@ func (c *compiler) onTime(n *node, p port, sleeper *node) bool {
 				return false
 			}
 		case c.followsClock(from):
-		case len(from.late) == 0 || from.clocked || from.state.Kind == meaning.AllTime:
+		case len(from.late) == 0 || from.clocked || from.state.Kind == meaning.AllTime,
+			from.state.Kind == meaning.Deduplicate:
 			return false
 		}
 	}

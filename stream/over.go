@@ -8,6 +8,7 @@ import (
 	"github.com/askback/askback/internal/operator/order"
 	"github.com/askback/askback/internal/operator/timeline"
 	"github.com/askback/askback/internal/stored/meaning"
+	"github.com/askback/askback/internal/stored/rules"
 )
 
 // An Aggregated is a value with the aggregate of its range; see AggregateOver.
@@ -43,12 +44,12 @@ func AggregateOver[K, T, A, R any](
 	} else {
 		agg = timedBy(agg, at)
 	}
-	add, result := agg.Add, resultOf(agg)
+	result := resultOf(agg)
 	n.aggregation = agg.name
 	switch {
 	case agg.problem != "":
 		n.t.reject(name, "%s", agg.problem)
-	case add == nil || agg.Merge == nil:
+	case agg.Add == nil || agg.Merge == nil:
 		n.t.reject(name, "Add or Merge of its aggregation is nil: give both")
 	case result == nil:
 		n.t.reject(name, "Result of its aggregation is nil, and %v is not %v: give one",
@@ -56,8 +57,6 @@ func AggregateOver[K, T, A, R any](
 	}
 
 	spec := order.OverSpec{Acc: operator.TypeOf[A](), Slices: order.SliceOf[A]()}
-	spec.Add = operator.Untyped(func(acc *A, v *T) { add(acc, *v) })
-	spec.Merge = operator.Untyped(agg.Merge)
 	out := n.overOutput(operator.TypeOf[Aggregated[T, R]]())
 	out.keeping(spec.Acc, agg.copies || !n.clocked) // a value that has waited is a copy
 	when, known := at.(func(T) time.Time)
@@ -66,6 +65,10 @@ func AggregateOver[K, T, A, R any](
 	}
 	n.make = func(x site) *operator.Part {
 		next, both := operator.ByAddress[Aggregated[T, R]](x.push(out)), new(Aggregated[T, R])
+		spec, own := spec, agg
+		spec.Under = func(r rules.Rules) { own = agg.under(r) }
+		spec.Add = operator.Untyped(func(acc *A, v *T) { own.Add(acc, *v) })
+		spec.Merge = operator.Untyped(func(into, from *A) { own.Merge(into, from) })
 		return x.over(spec, readTime[T], operator.Untyped(func(v *T, acc *A) {
 			both.Value, both.Aggregate = *v, result(acc)
 			next(both)

@@ -1,7 +1,6 @@
 package stream
 
 import (
-	"errors"
 	"reflect"
 	"slices"
 
@@ -54,16 +53,6 @@ func (n *node) rejecter(x site) func(id string, raw []byte, cause error) (dead b
 func (n *node) keepsRecords() bool {
 	return slices.ContainsFunc(n.outputs, func(o *output) bool { return o.records })
 }
-
-// behindPartitions reports whether values may reach the step long before their watermark: that waits
-// for the slowest partition of a source.
-func (n *node) behindPartitions() bool {
-	return slices.ContainsFunc(n.ancestors(), func(from *node) bool { return from.partitioned() && !from.isolated })
-}
-
-// errUnknownTimes refuses to estimate the time of a value from the watermark. Keys would expire early.
-var errUnknownTimes = errors.New("keys expire by the times of the values, which are of another type than those given to AssignTime, " +
-	"and come from a source with partitions: declare their times with TimeBy")
 
 // checkPartitions rejects an AssignTime that gets the values of a source's partitions mixed, behind
 // a channel. It would follow the partition that is furthest ahead, and the others would be late.

@@ -109,9 +109,15 @@ func (p *plainTable) tell(w window) {
 
 func (p *plainTable) take(a Act) {
 	before, after := p.open(p.acts[a.Key]), p.open(append(slices.Clone(p.acts[a.Key]), a))
-	if !slices.ContainsFunc(after, func(w window) bool { return slices.Contains(w.acts, a) }) {
-		p.tooLate = append(p.tooLate, a)
-		return
+	if p.windows == stream.Sessions(time.Second) {
+		if a.At.Before(p.closed) && !slices.ContainsFunc(before, func(w window) bool { return !w.start.After(a.At) }) {
+			p.tooLate = append(p.tooLate, a)
+			return
+		}
+	} else if open := p.open([]Act{a}); len(open) < len(p.plain([]Act{a})) {
+		if p.tooLate = append(p.tooLate, a); len(open) == 0 {
+			return
+		}
 	}
 	p.acts[a.Key] = append(p.acts[a.Key], a)
 	renewed := false

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/stored/meaning"
@@ -22,13 +23,15 @@ import (
 
 // A heritage is what is known about the order of the values of an output.
 type heritage struct {
-	keyed, keyless bool   // some have had a key, and some have not
+	keyed, keyless bool   // some have had a key, and some have only the order of their source
+	dealt          bool   // some have no key, since Rebalance has given up their order
 	oneKey         *node  // the step at which all values of a task came to count as one key
-	ended          string // an edge on their way at which order ends, in words, with the remedy
+	ended          string // an edge on their way at which order ends undeclared, in words, with the remedy
 }
 
 func (h heritage) and(other heritage) heritage {
-	return heritage{h.keyed || other.keyed, h.keyless || other.keyless, cmp.Or(h.oneKey, other.oneKey), cmp.Or(h.ended, other.ended)}
+	return heritage{h.keyed || other.keyed, h.keyless || other.keyless, h.dealt || other.dealt,
+		cmp.Or(h.oneKey, other.oneKey), cmp.Or(h.ended, other.ended)}
 }
 
 // checkInOrder rejects what operator.InOrder rules out.
@@ -51,8 +54,8 @@ func (c *compiler) route() {
 		for e := range n.edges {
 			in = in.and(c.cross(e, n))
 		}
-		if n.kind == sink && in.ended != "" && (n.sinkKey != nil || n.byKey()) {
-			c.warn(n, "it writes by key, and a key may end on a stale value, since order ends before it: %s", in.ended)
+		if in.ended != "" && n.keepsLastOfKey() {
+			c.refuse(n, "it writes by key, and a key may end on a stale value, since order ends before it: %s", in.ended)
 		}
 		for _, o := range n.outputs {
 			c.heritage[o] = n.bequeath(o, in)
@@ -61,6 +64,14 @@ func (c *compiler) route() {
 	for _, o := range c.chains {
 		c.planTime(o)
 	}
+}
+
+// keepsLastOfKey reports whether a step is a keyed sink, or feeds a table of Latest.
+func (n *node) keepsLastOfKey() bool {
+	if n.table != nil {
+		return n.table.Feed != nil && !n.table.Feed.Transactions
+	}
+	return n.kind == sink && (n.sinkKey != nil || n.byKey())
 }
 
 // cross routes an edge into a step, and returns the heritage of the values that arrive.
@@ -75,10 +86,7 @@ func (c *compiler) cross(e edge, n *node) heritage {
 			in.route = operator.Route{Key: e.key.OfValues, Forward: true, Always: true}
 		}
 	case e.grouping == rebalance:
-		if h = (heritage{keyless: true, ended: h.ended}); to.parallel > 1 {
-			in.shown.EndsOrder = true
-			h.ended = fmt.Sprintf("Rebalance deals the values of step %q out to the tasks of step %q. Leave it out", e.from.node.name, n.name)
-		}
+		h, in.shown.EndsOrder = heritage{dealt: true}, to.parallel > 1
 	case e.grouping != forward:
 	case to.parallel == 1:
 		in.shown.Routing = meaning.Forward
@@ -103,10 +111,11 @@ func (c *compiler) widen(in *channelIn, h heritage, n *node) heritage {
 		c.warn(n, "the results of each task of step %q have no keys of their own, and stay together to keep their order: they reach %d of its %d tasks. "+
 			"Call Rebalance before it if their order does not matter, or else let it read by key (OnKeyed, ToKeyed)", one.name, c.of[one].parallel, tasks)
 	}
+	in.shown.EndsOrder = h.keyless || h.dealt
 	if h.keyless {
-		in.shown.EndsOrder = true
 		h.ended = fmt.Sprintf("step %q has more tasks than step %q, whose values have no key. "+
-			"Give it no more tasks than that, or let it read by key (Process with OnKeyed)", n.name, from.node.name)
+			"Give it no more tasks than that, or let it read by key (Process with OnKeyed). "+
+			"If the order does not matter, call Rebalance before it", n.name, from.node.name)
 	}
 	return h
 }
@@ -135,13 +144,34 @@ func (c *compiler) follow(o *output) {
 // bequeath returns the heritage of an output of a step whose input has another.
 func (n *node) bequeath(o *output, in heritage) heritage {
 	if in.keyed && (o.dead || n.mixesKeys()) {
-		in.keyless, in.oneKey = false, n
+		in.keyless, in.dealt, in.oneKey = false, false, n
 	}
-	sorts := n.state.Kind == meaning.Sort || n.state.Kind == meaning.Over && !n.clocked
-	if sorts && o == n.outputs[0] { // they have the order of their times
+	if o == n.outputs[0] && n.ordersResults() || o == n.revisions {
 		in.ended = ""
 	}
 	return in
+}
+
+// ordersResults reports whether the results of a key have their order whatever that of the step's input: they go by
+// event time or by rounds, or only count.
+func (n *node) ordersResults() bool {
+	switch n.state.Kind {
+	case meaning.Count, meaning.BaseTable:
+		return true
+	case meaning.Reduce, meaning.Aggregate:
+		return n.state.Expires && !n.clocked
+	case meaning.Process, meaning.Deduplicate, meaning.Join, meaning.Enrich, meaning.TableEnrich, meaning.AssignTime:
+		return false
+	}
+	if n.aggregation != "" && !slices.ContainsFunc(strings.Split(n.aggregation, ","), dependsOnOrder) {
+		return n.state.Kind != meaning.LastValues
+	}
+	return n.waitsForEventTime() && !n.combines
+}
+
+// dependsOnOrder reports whether the aggregation of a name may give another result for values in another order.
+func dependsOnOrder(aggregation string) bool {
+	return !slices.Contains([]string{"Count", "Sum", "Mean", "Min", "Max", "Distinct"}, aggregation)
 }
 
 // byKey reports whether all inputs of a step come by key.

@@ -122,13 +122,13 @@ type nowhereCounts struct{}
 func (s nowhereCounts) New() stream.Writer[stream.Entry[int64, int64]]        { return s }
 func (nowhereCounts) Write(context.Context, stream.Entry[int64, int64]) error { return nil }
 
-func TestWarningOfFoldThatNeverEmits(t *testing.T) {
+func TestFoldThatNeverEmitsIsRefused(t *testing.T) {
 	type keyed = stream.Keyed[int64, int64]
 	endless, plain := stream.Generate(0, func(n int64) int64 { return n }), func(k keyed) keyed { return k }
 	for name, c := range map[string]struct {
-		from        stream.Source[int64]
-		with        func(keyed) keyed
-		sink, warns bool
+		from          stream.Source[int64]
+		with          func(keyed) keyed
+		sink, refused bool
 	}{
 		"endless":  {endless, plain, true, true},
 		"combined": {endless, keyed.Combine, true, true},
@@ -142,7 +142,7 @@ func TestWarningOfFoldThatNeverEmits(t *testing.T) {
 		if counts := c.with(byThree(stream.From(top, "in", c.from))).Count("count"); c.sink {
 			stream.To(counts, "out", nowhereCounts{})
 		}
-		if got := must.Get(top.Builder().Build()).Warnings(); strings.Contains(fmt.Sprint(got), `source "in" never ends`) != c.warns {
+		if got := must.Get(top.Builder().Build()).Refusal(); strings.Contains(fmt.Sprint(got), `source "in" never ends`) != c.refused {
 			t.Errorf("%s: %q", name, got)
 		}
 	}

@@ -24,8 +24,8 @@ func (k Keyed[K, T]) Sort(name string) Stream[T] {
 	return streamOf[T](k.g.sort(name, operator.TypeOf[T](), readTime[T]))
 }
 
-// DropLate drops the values that come too late for the step, which is a Sort or an AggregateOver, or has windows.
-// The report counts them.
+// DropLate drops the values that come too late for the step, which is a Sort, a Deduplicate or an AggregateOver, or
+// has windows. The report counts them.
 func (s Stream[T]) DropLate() Stream[T] {
 	stepOf(s.t, s.from, "DropLate").dropLate()
 	return s

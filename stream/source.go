@@ -8,7 +8,7 @@ import (
 
 // A Source reads replayable, offset-addressed input as values of type T. A topology makes one Reader for each task.
 //
-// A source that never ends may say so by a method Endless() bool. The plan then warns of a fold that waits for its end.
+// A source that never ends may say so by a method Endless() bool. A job that waits for its end is then refused.
 // One whose input may vanish at any moment says so by a method Volatile() bool. Stream.LogAhead is then the default.
 //
 // For the web UI, a method DisplayName() string names what the source reads, such as "topic orders". All who may view

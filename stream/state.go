@@ -43,13 +43,12 @@ func OpenState[K, V any](ctx *Context, name string) (*State[K, V], error) {
 //
 // If values with event time come from several sources or tasks, they wait until the watermark has passed them. The step
 // then takes them in the order of their times, so its results do not depend on which source is read first. Late values
-// do not wait. No value waits in a step with Retry, Drop or DeadLetters, or with an input whose values cannot be stored
-// or have an unknown time. Nor does one in a step without CloseIdle, if its sources may all be idle while a later step
+// do not wait. No value waits in a step with Retry, Drop or DeadLetters, or with an input whose values cannot be
+// stored. Nor does one in a step without CloseIdle, if its sources may all be idle while a later step
 // goes on, by CloseIdle or with another source: the value would be late there.
 //
-// The time of a value is unknown behind a step that changes its type, and behind a Process; declare it with TimeBy. Without
-// that a write gets its time when event time moves next: the newest watermark of the step's inputs, plus the bound of
-// AssignTime. So keys live longer than asked, and the job warns.
+// The time of a value is unknown behind a step that changes its type, and behind a Process. Declare it with TimeBy, or
+// the step refuses to start.
 //
 // CloseIdle moves the step's event time to the last expiry. A value that comes afterwards still goes by its own time, so
 // it sees the keys that it would have seen without the idle time, unless a call at the step's time has begun them anew.
@@ -73,8 +72,6 @@ func (c *Context) expire(s *process.State, after time.Duration, forget func(key 
 		return fmt.Errorf("keys expire after %v: take 1ms to %v", after, timeline.MaxSpan)
 	case !c.run.InTime:
 		return c.untimed("keys expire")
-	case c.run.Unstampable():
-		return errUnknownTimes
 	}
 	return s.Expire(after, forget)
 }

@@ -69,7 +69,7 @@ func (s Stream[T]) IdleAfter(d time.Duration) Stream[T] {
 }
 
 // Rebalance returns the stream dealt out evenly to the tasks of the steps that read it, which are not fused with it.
-// The order of keys and partitions ends there.
+// The order of keys and partitions ends there, so a keyed sink behind it may end on a stale value of a key.
 func (s Stream[T]) Rebalance() Stream[T] { return Stream[T]{s.t, regrouped(s.from, rebalance)} }
 
 // Broadcast returns the stream with every value sent to every task of the steps that read it.

@@ -184,6 +184,20 @@ func inOrder(nodes []*node) (all []*node) {
 	return all
 }
 
+// checkResults refuses a step of a table whose results would be wrong, or would never come.
+func (c *compiler) checkResults(n *node) {
+	if n.table == nil {
+		return
+	}
+	if n.table.Refusal != "" {
+		c.refuse(n, "%s", n.table.Refusal)
+	}
+	loads := n.table.Feed != nil && n.table.Feed.Transactions && !n.table.Feed.Marked
+	if from := n.endlessSource(); loads && from != nil {
+		c.refuse(n, "Load waits for the end of its stream, and source %q never ends: take Latest", from.name)
+	}
+}
+
 // checkTable rejects numbers of tasks that a step of a table cannot have.
 func (c *compiler) checkTable(n *node) {
 	o, kind := c.of[n], n.state.Kind

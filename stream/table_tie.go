@@ -15,13 +15,14 @@ func (c *compiler) tieStreams() {
 		return n.state.Kind != meaning.TableEnrich || n.rounds == nil
 	})
 	for _, n := range enriches {
+		c.checkLoaded(n)
 		feed := n.sharedFeed()
 		if feed == nil {
 			continue
 		}
 		why := c.untied(n, feed)
 		if why != "" {
-			c.warn(n, "its stream and its table come from source %q, and a value may miss a row that was "+
+			c.refuse(n, "its stream and its table come from source %q, and a value may miss a row that was "+
 				"committed before it: %s", feed.sourceOfFeed().name, why)
 		}
 		settle(&n.table.Tied, why == "")
@@ -35,15 +36,30 @@ func (c *compiler) tieStreams() {
 		})
 		feed := n.sharedFeed()
 		if present {
-			c.warn(n, "after a stop its values may meet later rows than those of their commit, since another Enrich "+
+			c.refuse(n, "after a stop its values may meet later rows than those of their commit, since another Enrich "+
 				"waits for source %q to catch up. Give that one a source of its own", feed.sourceOfFeed().name)
 		}
+		tier, mayAccept := feed.sourceOfFeed().from.(operator.LooseTier)
+		settle(&n.table.Loose, mayAccept && tier.AcceptsLoss())
 		if !feed.table.Feed.Tied {
 			feed.table.Feed.Tied = true
 			feed.sourceOfFeed().from.(operator.Tier).Tie(present)
 		}
 	}
 }
+
+// checkLoaded refuses an Enrich whose table follows from one of Latest, which cannot tell when it is loaded.
+func (c *compiler) checkLoaded(n *node) {
+	for _, before := range upstream([]port{{edges: n.ports[1].edges}}, (*node).isBaseTable) {
+		if before.isBaseTable() && !before.table.Inputs[0].Feed.Transactions {
+			c.refuse(n, "table %q of Latest cannot tell when it is loaded, so values would miss their rows: "+
+				"take Load, the table of a connector, or Transactions and From; or join by event time with stream.Enrich",
+				before.name)
+		}
+	}
+}
+
+func (n *node) isBaseTable() bool { return n.state.Kind == meaning.BaseTable }
 
 // settle writes only what has changed, since a topology may be compiled again while it runs.
 func settle(flag *bool, to bool) {

@@ -26,15 +26,15 @@ type Timers[K any] struct {
 //	}
 //	func (o *Orders) remind(c *stream.Context, number int64, at time.Time, out func(Reminder)) error { … }
 //
-// Fire is called when event time has reached a timer's time, or with Context.TimersLast when it has passed that. The
+// Fire is called when event time has passed a timer's time, so after all values of that time that are not late. The
 // timer is gone then, and may be set again. Out must be that of the Process. All timers of the step fire in the order
 // of their times, under whatever names. Those of one time fire in the order in which their names were opened, and under
 // one name in the order in which they were set.
 //
 // Inputs without event time (AssignTime) do not hold timers back. When the inputs
 // with event time have ended, all timers fire, and timers that these set do not. A timer that another input sets after
-// that fires at once. If no input has event time, the run warns, and the timers fire when the input ends. A new job is
-// refused if that input is known to be endless.
+// that fires at once. If no input has event time, the timers fire when the input ends. The step refuses to start if
+// that input is known to be endless.
 //
 // Timers go by processing time if the step does (ByProcessingTime): they fire at the next tick, and Context.Now is the time to set them from.
 func OpenTimers[K, Out any](c *Context, name string, fire func(c *Context, key K, at time.Time, out func(Out)) error) (*Timers[K], error) {
@@ -43,7 +43,7 @@ func OpenTimers[K, Out any](c *Context, name string, fire func(c *Context, key K
 		return nil, bolt.Permanent(fmt.Errorf("timers %q emit %v, and the step does not: give their function the type that the Process emits", name, reflect.TypeFor[Out]()))
 	}
 	t := new(Timers[K])
-	err := c.checkTimers(name)
+	err := c.checkTimers()
 	if err == nil {
 		t.set, err = c.run.OpenTimers(name, reflect.TypeFor[K](), operator.RefTo(&t.key), func(at time.Time) error { return fire(c, t.key, at, next) })
 	}
@@ -52,13 +52,6 @@ func OpenTimers[K, Out any](c *Context, name string, fire func(c *Context, key K
 	}
 	return t, nil
 }
-
-// TimersLast has all timers of the step fire when event time has passed them, as Flink's do. It is called in Open. A
-// timer then follows all values of its time that are not late. Without it a timer fires when event time has reached it,
-// and may precede some of them. The job warns if that happens to a value of the timer's key.
-//
-// It has no effect on timers of processing time. A deploy may add or remove it, after a drain.
-func (c *Context) TimersLast() { c.run.PutTimersLast() }
 
 // Set sets the timer of a key, in place of the one that it has. If its time has passed, it fires as soon as event time comes further.
 func (t *Timers[K]) Set(key K, at time.Time) {
@@ -82,9 +75,8 @@ func (t *Timers[K]) Get(key K) (at time.Time, ok bool) {
 	return time.Unix(0, ns).UTC(), true
 }
 
-// checkTimers warns of timers that only the end of the input fires, and refuses them if there is none. A job that has
-// begun with such timers goes on, so that its state can move to a program with event time.
-func (c *Context) checkTimers(name string) error {
+// checkTimers refuses timers that only the end of the input fires, if that never ends.
+func (c *Context) checkTimers() error {
 	// Watermarks also pass through windows of processing time, but then each input must bring them.
 	without := func(p port) bool {
 		return sourceWithout(p, (*node).emitsEventTime, func(*node) bool { return false }) != ""
@@ -92,10 +84,8 @@ func (c *Context) checkTimers(name string) error {
 	if c.run.InTime || !slices.ContainsFunc(c.x.node.ports, without) {
 		return nil
 	}
-	why := c.untimed("timers fire")
-	if slices.ContainsFunc(c.x.node.ancestors(), (*node).endless) && !c.x.Restored() && !c.x.Rules().ProcessGoesByWatermarks() {
-		return fmt.Errorf("the input never ends, and %w", why)
+	if !c.x.Rules().RefusesRisks() || c.x.node.endlessSource() == nil {
+		return nil
 	}
-	c.x.Warn(fmt.Sprintf("timers %q wait for the end of the input, since %v, or use OnEnd for what is due at the end", name, why))
-	return nil
+	return fmt.Errorf("the input never ends, and %w", c.untimed("timers fire"))
 }

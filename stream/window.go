@@ -9,6 +9,7 @@ import (
 	"github.com/askback/askback/internal/operator/session"
 	"github.com/askback/askback/internal/operator/window"
 	"github.com/askback/askback/internal/stored/meaning"
+	"github.com/askback/askback/internal/stored/rules"
 )
 
 // A Windowed is a stream by key and by windows of event time.
@@ -27,8 +28,9 @@ type windowed struct {
 
 // Window groups the values of each key by windows of event time. The stream knows when its values happened; see AssignTime and TimeBy. A window is
 // closed, and its results are emitted, when event time has reached its end. Values that come when all their windows are closed are on the
-// stream Late, unless they are dropped (DropLate). A value that comes when some of its hopping windows are closed goes into the others. It is
-// late as well only if this step or one before it has CloseIdle.
+// stream Late, unless they are dropped (DropLate). A value that comes when some of its hopping windows are closed
+// is late too, and still goes into the others. With sessions, a value behind the watermark is late unless it falls
+// into an open session of its key, so the sessions of a key never overlap.
 //
 // Results are in the order in which their windows end, and those of one window in the order in which their keys came. The step fails for a
 // value whose time is not between the years 1750 and 2200, such as the zero time.Time.
@@ -99,16 +101,12 @@ func AggregateWindow[K, T, A, R any](w Windowed[K, T], name string, agg Aggregat
 	s.problem, s.name = agg.problem, agg.name
 	s.spec = window.Spec{Values: operator.TypeOf[T](), States: operator.TypeOf[A](), Results: operator.TypeOf[Result[K, R]](), Large: agg.large}
 	s.spec.Merge, s.spec.Result = untyped(&agg)
+	s.spec.Under = func(r rules.Rules) (merge, result func(to, from operator.Ref)) { return untyped(new(agg.under(r))) }
 	var when func(T) time.Time
 	if agg.Add != nil {
 		s.spec.Take = func(f *window.Task) operator.Push {
 			add := agg.Add
-			if agg.former != nil {
-				f.Former = func() {
-					add = agg.former.Add
-					f.Merge, f.Result = untyped(agg.former)
-				}
-			}
+			f.Former = func(r rules.Rules) { add = agg.under(r).Add }
 			return window.Add(f, when, &add)
 		}
 	}
@@ -245,10 +243,8 @@ func (w *windowed) semantics() (text string) {
 	return text
 }
 
-// Late returns the stream of the values that came when their windows were closed, as they came.
-//
-// If the step or one before it has CloseIdle, the stream also has the values that came for a closed window and went into an open one: those
-// that missed some of their hopping windows, and those that happened before the end of a closed session of their key.
+// Late returns the stream of the values that came too late for a step with windows, a Sort, an AggregateOver or a
+// Deduplicate, as they came. A value that has missed only some of its hopping windows is also in the open ones.
 func Late[T, U any](of Stream[U]) Stream[T] {
 	return Stream[T]{declared(of.t, "of Late"), lateOf(of.t, of.from, operator.TypeOf[T]())}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/askback/askback/internal/operator/timeline"
 	"github.com/askback/askback/internal/operator/window"
 	"github.com/askback/askback/internal/stored/meaning"
+	"github.com/askback/askback/internal/stored/rules"
 )
 
 // AggregateLast aggregates the values of each key in count windows: after every so many values of a key it emits the result of the
@@ -38,8 +39,9 @@ func AggregateLast[K, T, A, R any](k Keyed[K, T], name string, size, every int, 
 	out := n.output(operator.TypeOf[Entry[K, R]]()).keeping(operator.TypeOf[A](), agg.copies)
 	n.make = func(x site) *operator.Part {
 		next, entry := operator.ByAddress[Entry[K, R]](x.push(out)), new(Entry[K, R])
-		last := func(agg *Aggregation[T, A, R]) *window.Last[T, A] {
-			return &window.Last[T, A]{Size: size, Every: every, Key: k.g.route, Add: agg.Add, Merge: agg.Merge, Emit: func(key []byte, acc *A) {
+		under := func(r rules.Rules) window.Last[T, A] {
+			agg := agg.under(r)
+			return window.Last[T, A]{Size: size, Every: every, Key: k.g.route, Add: agg.Add, Merge: agg.Merge, Emit: func(key []byte, acc *A) {
 				if err := k.g.route.Decode(key, operator.RefTo(&entry.Key)); err != nil {
 					x.Fail(bolt.Permanent(err))
 					return
@@ -48,11 +50,9 @@ func AggregateLast[K, T, A, R any](k Keyed[K, T], name string, size, every int, 
 				next(entry)
 			}}
 		}
-		of := last(&agg)
-		if agg.former != nil {
-			of.Former = last(agg.former)
-		}
-		return window.Count(x.Host, *of)
+		of := under(rules.Latest)
+		of.Under = under
+		return window.Count(x.Host, of)
 	}
 	return streamOf[Entry[K, R]](out)
 }

@@ -97,15 +97,16 @@ func hopping(size, every time.Duration) func([]Act, time.Duration) ([]wanted, []
 		now := time.Unix(-1e9, 0)
 		closed := func(w window) bool { return w.start+int64(size) <= now.UnixNano() }
 		for _, a := range all {
-			in := 0
+			missed := false
 			at := a.At.UnixNano()
 			for start := at - (at%int64(every)+int64(every))%int64(every); start > at-int64(size); start -= int64(every) {
 				if w := (window{start, a.Key}); !closed(w) {
 					open[w] += fmt.Sprint(a.N, " ")
-					in++
+				} else {
+					missed = true
 				}
 			}
-			if in == 0 {
+			if missed {
 				tooLate = append(tooLate, a)
 			}
 			now = watermark(now, all, int(a.N), late)
@@ -135,12 +136,12 @@ func sessions(gap time.Duration) func([]Act, time.Duration) ([]wanted, []Act) {
 		put := func(s session) { results = append(results, result(s.key, s.start, s.last.Add(gap), s.values)) }
 		for _, a := range all {
 			own := session{a.Key, a.At, a.At, fmt.Sprint(a.N, " ")}
-			joined := false
+			covers := func(s session) bool { return s.key == a.Key && !s.start.After(a.At) }
+			isLate := a.At.Before(now) && !slices.ContainsFunc(open, covers)
 			open = slices.DeleteFunc(open, func(s session) bool {
-				if s.key != a.Key || !a.At.Add(gap).After(s.start) || !a.At.Before(s.last.Add(gap)) {
+				if isLate || s.key != a.Key || !a.At.Add(gap).After(s.start) || !a.At.Before(s.last.Add(gap)) {
 					return false
 				}
-				joined = true
 				if s.start.Before(own.start) {
 					own.start = s.start
 				}
@@ -150,7 +151,7 @@ func sessions(gap time.Duration) func([]Act, time.Duration) ([]wanted, []Act) {
 				own.values += s.values
 				return true
 			})
-			if !joined && !a.At.Add(gap).After(now) {
+			if isLate {
 				tooLate = append(tooLate, a)
 			} else {
 				open = append(open, own)

@@ -19,7 +19,7 @@ type Field[T any] struct {
 }
 
 type field struct {
-	at uintptr
+	at, size uintptr
 	// cells is that of an Aggregation, and returns the function that sets the field.
 	cells func(to *[]relation.Cell) func()
 }
@@ -29,7 +29,7 @@ func (a Aggregation[T, V]) Into(to *V) Field[T] {
 	if a.cells == nil {
 		return Field[T]{}
 	}
-	return Field[T]{field: field{reflect.ValueOf(to).Pointer(), func(cells *[]relation.Cell) func() {
+	return Field[T]{field: field{reflect.ValueOf(to).Pointer(), reflect.TypeFor[V]().Size(), func(cells *[]relation.Cell) func() {
 		result := a.cells(cells)
 		return func() { *to = result() }
 	}}}
@@ -39,6 +39,9 @@ func (a Aggregation[T, V]) Into(to *V) Field[T] {
 // fields to group by, and fields tells which aggregations fill the others; see Fill. The fields of R have the types of
 // keys. For results of other types, use Group with Fill. Times and decimals to group by are compared by their value,
 // and keep their zone and scale.
+//
+// An output of the table is refused if a number or a time is neither a result nor a part of the key. To tell, key is
+// called with some made-up rows. If it sets such a field only for particular values, compute that by a Map before.
 //
 //	type Sales struct {
 //		Region string
@@ -60,7 +63,11 @@ func Aggregate[T, R any](in Table[T], name string, key func(T) R, fields func(*R
 		whole := relation.WholeKey(&cells, operator.TypeOf[R](), valueOf(key), true)
 		return cells, func(row, key operator.Ref) { *operator.As[R](row) = fill(*operator.As[R](whole(key))) }
 	}
-	return Table[R]{handle: in.group(g, key != nil && fields != nil)}
+	out := in.group(g, key != nil && fields != nil)
+	if key != nil && fields != nil {
+		out.unfilled = unfilled(besideKey(withoutInto(fields), key))
+	}
+	return Table[R]{handle: out}
 }
 
 // Fill computes several results of a group, as the fields of a struct.
@@ -70,12 +77,12 @@ func Aggregate[T, R any](in Table[T], name string, key func(T) R, fields func(*R
 //	})
 //
 // The function only declares: it is called before there are rows, and must do nothing with r but take the addresses of
-// its fields. To compute one field from others, use Then or Map.
+// its fields. To compute one field from others, use Then or Map. Otherwise each field needs a result.
 func Fill[T, R any](fields func(r *R) Fields[T]) Aggregation[T, R] {
 	if fields == nil {
 		return Aggregation[T, R]{}
 	}
-	return Aggregation[T, R]{func(to *[]relation.Cell) func() R {
+	return Aggregation[T, R]{unfilled: unfilled(withoutInto(fields)), cells: func(to *[]relation.Cell) func() R {
 		fill := filler(to, fields)
 		return func() R { return fill(*new(R)) }
 	}}

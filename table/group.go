@@ -14,11 +14,14 @@ import (
 // An Aggregation computes a result of type V from the rows of a group.
 //
 // As in SQL, it leaves out values that are NULL: a nil pointer, or one of the types like sql.Null that is not Valid.
-// The result of no values is the zero value, which for these types is NULL; for others see Nullable.
+// The result of no values is NULL, except for the counts. If its type cannot hold that, the group is a bad row: results
+// stay at their last good round. Nullable gives any result such a type. Only an unfiltered Sum of no rows is 0.
 type Aggregation[T, V any] struct {
 	// cells appends those of one task, and returns the function that reads their result. It is nil
 	// if a function of the user's was.
 	cells func(to *[]relation.Cell) func() V
+
+	unfilled string // describes a field of V that is always zero; see unfilled.go
 }
 
 // Group returns the table with one row for each key that has rows; see stream.KeyBy for the types
@@ -35,7 +38,9 @@ func Group[K, T, V any](in Table[T], name string, key func(T) K, a Aggregation[T
 			*operator.As[stream.Entry[K, V]](row) = entry
 		}
 	}
-	return Table[stream.Entry[K, V]]{handle: in.group(g, key != nil && a.cells != nil)}
+	out := in.group(g, key != nil && a.cells != nil)
+	out.unfilled = a.unfilled
+	return Table[stream.Entry[K, V]]{handle: out}
 }
 
 // Total returns the table whose one row is the result of all rows. As in SQL, it has that row also if there are none.
@@ -49,7 +54,9 @@ func Total[T, V any](in Table[T], name string, a Aggregation[T, V]) Table[V] {
 		result := a.cells(&cells)
 		return cells, func(row, _ operator.Ref) { *operator.As[V](row) = result() }
 	}
-	return Table[V]{handle: in.group(g, a.cells != nil)}
+	out := in.group(g, a.cells != nil)
+	out.unfilled = a.unfilled
+	return Table[V]{handle: out}
 }
 
 func (h handle) group(g relation.Group, has bool) handle {
@@ -79,10 +86,14 @@ func aggregation[R, T, V any](f relation.Function, of func(T) V) (a Aggregation[
 	if of == nil {
 		return a
 	}
-	return Aggregation[T, R]{func(to *[]relation.Cell) func() R {
+	return Aggregation[T, R]{cells: func(to *[]relation.Cell) func() R {
 		result := new(R)
-		*to = append(*to, relation.NewCell(f, operator.TypeOf[V](), valueOf(of), operator.RefTo(result)))
-		return func() R { return *result }
+		c := relation.NewCell(f, operator.TypeOf[V](), valueOf(of), operator.RefTo(result))
+		*to = append(*to, c)
+		return func() R {
+			*c.Used = true
+			return *result
+		}
 	}}
 }
 
@@ -140,7 +151,7 @@ func Nullable[T, V any](a Aggregation[T, V]) Aggregation[T, *V] {
 	if a.cells == nil {
 		return Aggregation[T, *V]{}
 	}
-	return Aggregation[T, *V]{func(to *[]relation.Cell) func() *V {
+	return Aggregation[T, *V]{unfilled: a.unfilled, cells: func(to *[]relation.Cell) func() *V {
 		from := len(*to)
 		result := a.cells(to)
 		own, v := (*to)[from:], new(V)
@@ -162,7 +173,7 @@ func Then[T, A, V any](a Aggregation[T, A], f func(A) V) Aggregation[T, V] {
 	if a.cells == nil || f == nil {
 		return Aggregation[T, V]{}
 	}
-	return Aggregation[T, V]{func(to *[]relation.Cell) func() V {
+	return Aggregation[T, V]{cells: func(to *[]relation.Cell) func() V {
 		result := a.cells(to)
 		return func() V { return f(result()) }
 	}}
@@ -173,7 +184,7 @@ func Both[T, A, B, V any](a Aggregation[T, A], b Aggregation[T, B], join func(A,
 	if a.cells == nil || b.cells == nil || join == nil {
 		return both
 	}
-	return Aggregation[T, V]{func(to *[]relation.Cell) func() V {
+	return Aggregation[T, V]{cells: func(to *[]relation.Cell) func() V {
 		first, second := a.cells(to), b.cells(to)
 		return func() V { return join(first(), second()) }
 	}}
@@ -184,7 +195,7 @@ func (a Aggregation[T, V]) Where(counts func(T) bool) (some Aggregation[T, V]) {
 	if a.cells == nil || counts == nil {
 		return some
 	}
-	return Aggregation[T, V]{func(to *[]relation.Cell) func() V {
+	return Aggregation[T, V]{unfilled: a.unfilled, cells: func(to *[]relation.Cell) func() V {
 		from := len(*to)
 		result := a.cells(to)
 		restrict((*to)[from:], func(row operator.Ref) bool { return counts(*operator.As[T](row)) })

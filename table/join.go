@@ -163,7 +163,8 @@ type Enriched[K, L, R any] struct {
 // one depends on how far both have come, and no failure changes it. For the row that was valid when
 // a value happened, see stream.Enrich.
 //
-// A stream and a table of one postgres.Follow meet in the order of their commits.
+// A stream and a table of one postgres.Follow meet in the order of their commits; a job in which they cannot is
+// refused. So is one whose table follows from Latest, which cannot tell when it has caught up.
 //
 // The pairs have the event time of the stream, and those of a key keep its order. The report counts
 // the values that have found no row.
@@ -204,7 +205,7 @@ func (j joined) enrich(name string, values untyped, pairs *operator.Type, pair f
 		j.tables[1].items(name+"-rows", j.sides[1].Key, func() relation.Itemizer { return j.sides[1].Itemizer(1) }),
 	}
 	s.Make = func(x operator.Host) *operator.Part {
-		return relation.Enrich{Name: name, Sides: j.sides, Pairs: pairs, Pair: pair, Tied: s.Tied}.Part(x)
+		return relation.Enrich{Name: name, Sides: j.sides, Pairs: pairs, Pair: pair, Tied: s.Tied, Loose: s.Loose}.Part(x)
 	}
 	s.needs(j.has)
 	s.keeps(j.sides[1].Row)

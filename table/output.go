@@ -129,7 +129,7 @@ func opOf(was, is int64) Op {
 }
 
 func (h handle) output(s *step, o relation.Output, to func(next func(operator.Ref)) relation.Receiver) untyped {
-	o.Name, o.Row = s.Name, h.types.Row
+	o.Name, o.Row, s.Refusal = s.Name, h.types.Row, h.unfilled
 	s.Kind, s.Semantics, s.Inputs = meaning.TableOutput, "changes of a table", []operator.DeclaredInput{h.items(s.Name+"-keys", nil, o.Itemizer)}
 	s.Make = func(x operator.Host) *operator.Part { return o.Part(x, to(x.Output(0).At)) }
 	s.keeps(h.types.Row)

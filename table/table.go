@@ -22,6 +22,7 @@ type Table[T any] struct {
 type handle struct {
 	changes, keeper untyped
 	types           relation.Types
+	unfilled        string // describes a field of the rows that is always zero; see unfilled.go
 }
 
 // untyped stands for a stream of any type.
@@ -78,7 +79,7 @@ func Map[T, U any](in Table[T], name string, f func(T) U) Table[U] {
 
 // Filter returns the table of the rows for which keep reports true. Its duties are those of Map's function.
 func Filter[T any](in Table[T], name string, keep func(T) bool) Table[T] {
-	return Table[T]{handle: in.stateless(name, in.types, keep != nil, func(g *relation.Guard) operator.Push {
+	out := in.stateless(name, in.types, keep != nil, func(g *relation.Guard) operator.Push {
 		var keeps bool
 		decide := func(v operator.Ref) { keeps = keep(operator.As[change[T]](v).Row) }
 		return operator.Push{At: func(v operator.Ref) {
@@ -86,7 +87,9 @@ func Filter[T any](in Table[T], name string, keep func(T) bool) Table[T] {
 				g.Next(v)
 			}
 		}}
-	})}
+	})
+	out.unfilled = in.unfilled
+	return Table[T]{handle: out}
 }
 
 // stateless adds a step that is fused with the table's. It calls the user's function through the guard.
@@ -96,7 +99,7 @@ func (h handle) stateless(name string, types relation.Types, has bool, port func
 		return &operator.Part{Ports: []operator.Push{port(relation.NewGuard(x, h.types, types))}}
 	}
 	s.needs(has)
-	return handle{s.add(), h.keeper, types}
+	return handle{changes: s.add(), keeper: h.keeper, types: types}
 }
 
 func (h handle) input() []operator.DeclaredInput {
@@ -131,7 +134,7 @@ func (s *step) add() untyped { return stream.From(nil, s.Name, s) }
 func (s *step) table(types relation.Types) handle {
 	s.Output = types.Change
 	out := s.add()
-	return handle{out, out, types}
+	return handle{changes: out, keeper: out, types: types}
 }
 
 func (s *step) reject(format string, args ...any) {

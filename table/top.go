@@ -50,5 +50,7 @@ func (h handle) top(t relation.Top, rank reflect.Type, greatest, has bool) handl
 	s.Inputs, s.Make = []operator.DeclaredInput{h.items(t.Name+"-keys", key, t.Itemizer)}, t.Part
 	s.needs(has)
 	s.keeps(h.types.Row)
-	return s.table(h.types)
+	out := s.table(h.types)
+	out.unfilled = h.unfilled
+	return out
 }

@@ -54,7 +54,7 @@ func (t *Task) Sink() bool {
 	return true
 }
 
-// Warnings lists what runs, but hardly as its author means it to. Each names a step and the remedy.
+// Warnings lists what delays results or leaves tasks without work. Each names a step and the remedy.
 func (p *Plan) Warnings() (all []string) {
 	for _, o := range p.Operators {
 		if o.typed != nil {

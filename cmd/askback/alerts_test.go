@@ -92,7 +92,7 @@ var faulty = map[string]func() topology.Topology{
 
 // hitAt is a moment in each 20 ms, and each hundredth comes a minute late.
 func hitAt(i int64) time.Time {
-	at := time.Unix(1_800_000_000, 0).Add(time.Duration(i) * 20 * time.Millisecond)
+	at := time.Unix(1_740_000_000, 0).Add(time.Duration(i) * 20 * time.Millisecond)
 	if i%100 == 99 {
 		at = at.Add(-time.Minute)
 	}

@@ -91,7 +91,7 @@ func writeClocks(s *session, operators []eventtime.Operator) {
 		if a := operators[i].Assigned; a != nil {
 			row := []string{a.Step, a.Bound.String(), numeral.Grouped(a.Behind), "", "", ""}
 			if a.Ahead > 0 {
-				row = append(row, numeral.Grouped(a.Ahead)+" more than MaxAhead ahead of all others: they did not move event time")
+				row = append(row, numeral.Grouped(a.Ahead)+" too far ahead: they did not move event time")
 			}
 			if a.Behind > 0 {
 				row[3], row[4], row[5] = a.Catch99.String(), a.Catch999.String(), a.CatchAll.String()

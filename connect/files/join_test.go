@@ -162,7 +162,7 @@ func containerLog(r *rand.Rand, path string, docker bool) (log string, want []fi
 		if len(parts[i]) == 0 {
 			i = 1 - i
 		}
-		p, at := parts[i][0], time.Unix(1_800_000_000, line).UTC()
+		p, at := parts[i][0], time.Unix(1_740_000_000, line).UTC()
 		if parts[i] = parts[i][1:]; p.entry != "" {
 			want = append(want, files.LogEntry{File: path, Line: line, Time: at, Stream: streams[i], Text: p.entry})
 		}

@@ -172,7 +172,7 @@ func TestCountOfEndlessTopic(t *testing.T) {
 		top := stream.New("count")
 		counts := stream.KeyBy(stream.From(top, "in", source), accountOf).Count("count")
 		stream.To(counts, "out", kafka.Sink(b.config(), format.JSON[stream.Entry[string, int64]](), b.topic))
-		if got := must.Get(top.Builder().Build()).Warnings(); strings.Contains(fmt.Sprint(got), "never ends") != warns {
+		if got := must.Get(top.Builder().Build()).Refusal(); strings.Contains(fmt.Sprint(got), "never ends") != warns {
 			t.Errorf("warnings %q; want one: %t", got, warns)
 		}
 	}
@@ -198,7 +198,7 @@ func TestCountGainsRunning(t *testing.T) {
 		})
 	}
 	putTexts(b, topic, 0, "a", "b")
-	run(textsOf(b, topic), false, 1)
+	run(textsOf(b, topic).UntilOffsets(topic, map[int32]int64{0: 4}), false, 1)
 	r.until("all is read", func() bool { return read.Load() == 2 })
 	r.stop()
 	r.has()

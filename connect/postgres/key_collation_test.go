@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/askback/askback"
-	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/stream"
 )
@@ -70,11 +69,11 @@ func TestWarnsOfACollation(t *testing.T) {
 	}
 }
 
-// A fused sink is not routed by its key. It keeps the order of the step before it, or the plan warns.
-func TestFusedSinkWarnsWhereOrderEnds(t *testing.T) {
+// A fused sink is not routed by its key. It keeps the order of the step before it, or the plan is refused.
+func TestFusedSinkIsRefusedWhereOrderEnds(t *testing.T) {
 	for _, rebalances := range []bool{false, true} {
 		top := stream.New("words")
-		in := numbers(top, 3).Parallel(2).Isolate()
+		in := numbers(top, 3).Parallel(1).Isolate()
 		if rebalances {
 			in = in.Rebalance()
 		}
@@ -83,9 +82,9 @@ func TestFusedSinkWarnsWhereOrderEnds(t *testing.T) {
 		if operators := fmt.Sprint(top.Operators()); operators != "[[in] [spell out]]" {
 			t.Fatalf("the operators are %s", operators)
 		}
-		warnings := fmt.Sprint(must.Get(askback.Plan(top)).Warnings())
-		if strings.Contains(warnings, "may end on a stale value") != rebalances {
-			t.Errorf("with Rebalance %t the warnings are %s", rebalances, warnings)
+		_, err := askback.Plan(top)
+		if strings.Contains(fmt.Sprint(err), "may end on a stale value") == rebalances {
+			t.Errorf("with Rebalance %t: %v", rebalances, err)
 		}
 	}
 }

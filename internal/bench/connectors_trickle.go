@@ -31,9 +31,7 @@ func (j job) trickle(t *stream.Topology) {
 	orders := stream.From(t, "orders", files.Follow(format.JSON[retail.Order](), j.Input)).Parallel(j.Parallel)
 	stream.To(sum(orders), "out", files.Write(format.JSON[retail.Revenue](), filepath.Join(j.Output, "revenue")))
 	customers := stream.KeyBy(orders, func(o retail.Order) string { return o.Customer })
-	spent := stream.Aggregate(customers, "spent", func(cents *int64, o retail.Order) { *cents += o.Cents })
-	totals := files.Write(format.JSON[stream.Entry[string, int64]](), filepath.Join(j.Output, "spent"))
-	stream.To(spent, "totals", totals)
+	stream.Aggregate(customers, "spent", func(cents *int64, o retail.Order) { *cents += o.Cents })
 }
 
 // trickle returns the bytes that such a job writes for each byte of its input. It has a backlog first, which gives it

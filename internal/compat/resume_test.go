@@ -98,26 +98,6 @@ func TestResumePostgres(t *testing.T) {
 	resumeAll(t, pgtest.StartLogical(t))
 }
 
-// Formats 1 and 2 lack the times of expiring keys. The upgrade says that it estimates them.
-func TestEstimatedExpiryWarns(t *testing.T) {
-	const name = "folds-backtrack"
-	for format, want := range map[string]bool{"format1": true, "format7": false} {
-		t.Run(format, func(t *testing.T) {
-			var warned atomic.Bool
-			listen := askback.OnEvent(func(e askback.Event) {
-				if strings.Contains(e.String(), "can expire early or late") {
-					warned.Store(true)
-				}
-			})
-			fixture := must.Get(os.ReadFile(filepath.Join("testdata", format, name+".tar.gz")))
-			resume(t, must.Get(scenario.Named(name)), fixture, nil, listen)
-			if warned.Load() != want {
-				t.Errorf("warned: %v", warned.Load())
-			}
-		})
-	}
-}
-
 // No read shows less than one before the kill has, though the snapshot is older.
 func TestReadsDoNotGoBack(t *testing.T) {
 	s := must.Get(scenario.Named("viewed-backtrack"))
@@ -188,6 +168,13 @@ func resume(t *testing.T, s scenario.Scenario, fixture []byte, pg *pgtest.Server
 	}
 	if s.Strategy == strategy.Backtrack {
 		checkLog(t, s, e, fixture)
+	}
+	if e.Former = s.Refused != ""; e.Former { // the unchanged program drains the job, and the corrected one goes on
+		_, err := askback.Run(t.Context(), s.Build(e), s.Options(e)...)
+		if err == nil || !strings.Contains(err.Error(), s.Refused) {
+			t.Fatalf("%v, want a refusal that names %s", err, s.Refused)
+		}
+		e.Former = false
 	}
 	if s.Shape == "streams" {
 		// The journal remembers its keys. The source must keep its end, and not read the new lines.

@@ -1,6 +1,12 @@
 package eventtime
 
-import "container/heap"
+import (
+	"container/heap"
+	"time"
+)
+
+// ClockSet is the start of 2020 in Unix ns. A machine's clock that shows an earlier time was never set, as in a test.
+const ClockSet = 1577836800 * int64(time.Second)
 
 // A Clock is how far event time has come in one partition of a source. Times are in Unix ns.
 type Clock struct {

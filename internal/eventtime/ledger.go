@@ -35,7 +35,7 @@ func (l *Ledger) Note(behind int64) {
 	l.most = max(l.most, n)
 }
 
-// NoteAhead counts a value that was too far ahead of all others to move event time.
+// NoteAhead counts a value that was too far ahead of the clock, or of all others, to move event time.
 func (l *Ledger) NoteAhead() { l.ahead++ }
 
 // Behind returns how many values the ledger has.

@@ -167,7 +167,7 @@ type hit struct {
 
 // hitAt is a page's hit: each tenth comes late, each hundredth very late.
 func hitAt(i int64) hit {
-	at := time.Unix(1_800_000_000, 0).Add(time.Duration(i) * 20 * time.Millisecond)
+	at := time.Unix(1_740_000_000, 0).Add(time.Duration(i) * 20 * time.Millisecond)
 	switch {
 	case i%100 == 99:
 		at = at.Add(-40 * time.Second)

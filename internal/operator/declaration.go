@@ -14,6 +14,7 @@ type Declaration struct {
 	Output   *Type
 	Make     func(Host) *Part
 	Problems []string // why it is rejected
+	Refusal  string   // why its results could be wrong, with the remedy; see topology.Plan.Refusal
 	Internal bool     // it serves a step that the program has declared
 
 	Watches time.Duration // it is ticked so, to watch its mirror; see meaning.Operator.Watches
@@ -24,9 +25,10 @@ type Declaration struct {
 	// When returns the func(T) time.Time of the output. It is given that of the first input, or nil. It may be nil.
 	When func(input any) any
 
-	Feed *Feed  // it makes the edits of base tables
-	Base uint32 // of a base table, whose input is a feed: its id there
-	Tied bool   // of an Enrich: its stream comes from the Tier of its table; package stream sets this
+	Feed  *Feed  // it makes the edits of base tables
+	Base  uint32 // of a base table, whose input is a feed: its id there
+	Tied  bool   // of an Enrich: its stream comes from the Tier of its table; package stream sets this
+	Loose bool   // and that Tier accepts a loss; package stream sets this
 }
 
 // A Copier is a source that sends all rows of a table again when their type has changed.
@@ -46,6 +48,9 @@ type Tier interface {
 	// If present is false, that round need not wait until the source has caught up.
 	Tie(present bool)
 }
+
+// A LooseTier is a Tier whose values may meet a later round where their own cannot be had, if it reports true.
+type LooseTier interface{ AcceptsLoss() bool }
 
 // The first fields of the tuples of tables; see package relation.
 const RecordField, ItemField = "table-key", "round-key"

@@ -50,11 +50,8 @@ type Trust struct {
 // Bound returns how far a value can be ahead of the watermark that follows it, but for the rounding of that.
 func (t Trust) Bound() int64 { return max(0, t.Slack-timeline.Step) }
 
-// A clock that shows a year before 2020 was never set, as that of a test. By such a clock the future begins in 2100.
-const (
-	clockSet     = 1577836800 * int64(time.Second)
-	unsetPresent = 4102444800*int64(time.Second) - 1
-)
+// unsetPresent is the present by a clock that was never set: the future begins in 2100.
+const unsetPresent = 4102444800*int64(time.Second) - 1
 
 // end returns how far event time must come to close what waits because of the values that are believed. Of is Part.End.
 func (t Trust) end(of func(limit int64) int64, w eventtime.Watermarks, clock func() time.Time) int64 {
@@ -74,7 +71,7 @@ func (t Trust) end(of func(limit int64) int64, w eventtime.Watermarks, clock fun
 	now := clock().UnixNano()
 	present := timeline.Plus(now, min(t.Ahead, int64(time.Minute)))
 	limit, doubted := min(timeline.Plus(sure, t.Ahead), present), timeline.Min
-	if now < clockSet {
+	if now < eventtime.ClockSet {
 		limit = min(timeline.Plus(sure, t.Ahead), unsetPresent)
 	}
 	if t.Direct && w.Least.Known() {

@@ -146,6 +146,11 @@ func (x *Instance) lead(s *step, now time.Time) {
 	}
 }
 
+// InFuture is that of contract.Task.
+func (h Host) InFuture(at int64, tolerance time.Duration) bool {
+	return contract.TaskOf(h.x.task).InFuture(at, tolerance)
+}
+
 // A Clock is the event time of one task of a step, and the count of the values that came too late for
 // it. Both are part of the task's state.
 type Clock struct {

@@ -93,7 +93,12 @@ const (
 	DeterminantIdle                           // which input does not hold event time back: see package task
 	DeterminantRead                           // which partition a spout has found, or read how far: see ReadMade
 	DeterminantShown                          // how far readers have seen the state: see Shown. No operator requests it
+	DeterminantFuture                         // whether a timestamp is ahead of the clock: see InFuture
 )
+
+// InFuture is the lowest bit of a DeterminantFuture, whose other bits are those of the timestamp. Only a value with
+// this bit is recorded: the clock moves on, so a replay accepts every other timestamp again.
+const InFuture = 1
 
 // MaxReason is the most bytes that the reason of a DeterminantGivenUp may have.
 const MaxReason = 1 << 10

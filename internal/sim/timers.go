@@ -65,10 +65,12 @@ func (a *alarmLogic) fireNumber(n uint64, at time.Time, out func(item)) {
 func (k *typed) alarms(name string, tasks int, clocked bool, in flow) flow {
 	in = in.by(byShort).through()
 	st := k.reader(name, itemValue, in)
-	st.fold = func(msgid.Alias) stepFold { return newAlarmFold(st) }
+	st.fold = func(msgid.Alias) stepFold { return newAlarmFold(st, clocked) }
 	inputs := []stream.Input[*alarmStepper, item]{stream.OnKeyed(stream.KeyBy(in.s, shortKey), (*alarmStepper).take)}
 	if clocked {
-		st.fold = func(msgid.Alias) stepFold { return &clockedFold{timedFold: newAlarmFold(st), now: none, blind: true} }
+		st.fold = func(msgid.Alias) stepFold {
+			return &clockedFold{timedFold: newAlarmFold(st, clocked), now: none, blind: true}
+		}
 		inputs = []stream.Input[*alarmStepper, item]{
 			stream.OnKeyed(stream.KeyBy(in.s.ByProcessingTime(), shortKey), (*alarmStepper).take), stream.OnTick(7*time.Millisecond, (*alarmStepper).tick),
 		}
@@ -177,10 +179,11 @@ type alarmFold struct {
 	byKey    alarmList[string]
 	byNumber alarmList[uint64]
 	logic    alarmLogic
+	clocked  bool
 }
 
-func newAlarmFold(st *step) *alarmFold {
-	f := &alarmFold{step: st}
+func newAlarmFold(st *step, clocked bool) *alarmFold {
+	f := &alarmFold{step: st, clocked: clocked}
 	fired := map[string]int64{}
 	f.logic = alarmLogic{byKey: &f.byKey, byNumber: &f.byNumber, fired: func(key string, at int64) (before int64) {
 		before, fired[key] = fired[key], at
@@ -199,6 +202,9 @@ func (f *alarmFold) out(emit func(*stepOutput, value)) func(item) {
 
 func (f *alarmFold) watermark(now int64, emit func(*stepOutput, value)) {
 	f.byKey.ended, f.byNumber.ended = now == ended, now == ended
+	if now != ended && !f.clocked { // values of that very time may still come
+		now--
+	}
 	for {
 		key, keyAt := f.byKey.next(now)
 		number, numberAt := f.byNumber.next(now)

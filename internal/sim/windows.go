@@ -243,7 +243,7 @@ func (f *hoppingFold) take(v value, _ *draws, emit func(*stepOutput, value)) {
 		emit(f.step.sides[0], v)
 		return
 	}
-	if f.step.closes && f.earliest(i.at)+f.size <= f.now { // it has missed some of its windows
+	if f.earliest(i.at)+f.size <= f.now { // it has missed some of its windows
 		emit(f.step.sides[0], v)
 	}
 	if f.items = append(f.items, i); !slices.Contains(f.keys, i.key) {
@@ -331,12 +331,12 @@ func (f *sessionFold) take(v value, _ *draws, emit func(*stepOutput, value)) {
 		}
 	}
 	slices.SortFunc(of, func(a, b int) int { return cmp.Compare(f.open[a].start, f.open[b].start) })
-	if end, ok := f.closed[i.key]; ok && f.step.closes && i.at < end && (len(of) > 0 || i.at+f.gap > f.now) { // it has missed that one
-		emit(f.step.sides[0], v)
-	}
+	end, known := f.closed[i.key]
+	mayOverlap := !f.step.closes || i.at+f.gap <= f.now || known && i.at < end
+	covered := len(of) > 0 && f.open[of[0]].start <= i.at
 	own := session{key: i.key, start: i.at, last: i.at, items: []item{v.item}}
 	switch {
-	case len(of) == 0 && i.at+f.gap <= f.now:
+	case i.at < f.now && mayOverlap && !covered:
 		emit(f.step.sides[0], v)
 	case len(of) == 0 && newest >= 0 && f.open[newest].start < i.at: // the newest one of a key has its place
 		f.open[newest], own = own, f.open[newest]

@@ -70,6 +70,20 @@ func (x *taskContext) Deploy() (deploy uint64) {
 
 func (x *taskContext) Record(fresh uint64) uint64 { return x.recorded(recovery.DeterminantRand, fresh) }
 
+func (x *taskContext) InFuture(at int64, tolerance time.Duration) bool {
+	verdict, now := uint64(at)&^recovery.InFuture, x.cfg.Now().UnixNano()
+	if now >= eventtime.ClockSet && at-int64(tolerance) > now {
+		verdict |= recovery.InFuture
+	}
+	switch {
+	case x.work.Kind != recovery.Poll:
+		verdict = x.recorded(recovery.DeterminantFuture, verdict)
+	case !x.op.closed: // else no other task depends on it
+		verdict = x.request(recovery.Event{Determinant: recovery.DeterminantFuture, Value: verdict})
+	}
+	return verdict&recovery.InFuture != 0
+}
+
 func (x *taskContext) Shared() *sync.Map { return x.cfg.Shared }
 
 func (x *taskContext) Restored() bool { return x.snapshots.chain > 0 || x.cfg.Start != nil }

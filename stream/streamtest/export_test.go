@@ -2,6 +2,7 @@ package streamtest
 
 import (
 	"testing"
+	"time"
 
 	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/internal/status"
@@ -38,3 +39,6 @@ func (h *Harness) Lateness(name string) eventtime.Lateness {
 	a := h.find(name)[0].live.core.EventTime().Assigned
 	return a.Lateness
 }
+
+// Jump moves the clock without a snapshot, as a crash and a long stop do.
+func (h *Harness) Jump(d time.Duration) { h.now = h.now.Add(d) }

@@ -110,7 +110,11 @@ func (h *Harness) Start() {
 	if h.strategy.Guarantee() != strategy.ExactlyOnce {
 		h.t.Fatalf("streamtest: strategy %v is %v: take one that is exactly once", h.strategy, h.strategy.Guarantee())
 	}
-	if h.plan, err = h.topology.Builder().BuildWith(h.chosen.Extension, h.chosen.Described()); err != nil {
+	h.plan, err = h.topology.Builder().BuildWith(h.chosen.Extension, h.chosen.Described())
+	if err == nil && h.rules.RefusesRisks() {
+		err = h.plan.Refusal()
+	}
+	if err != nil {
 		h.t.Fatalf("streamtest: the topology cannot be built:\n%v", err)
 	}
 	h.started = true

@@ -76,7 +76,7 @@ func TestWaitsEndAfterTheSwitch(t *testing.T) {
 		values, self := in.Stream().Parallel(2).IdleAfter(time.Second), func(n int) int { return n }
 		timed := stream.AssignTime(values, "time", func(int) time.Time { return time.Unix(1e9, 0) }, time.Minute)
 		joined := stream.Map(timed, "join", self).Parallel(1)
-		once := Out(h, "passed", stream.KeyBy(joined, self).Deduplicate("once", time.Hour))
+		once := Out(h, "passed", stream.KeyBy(joined, self).Deduplicate("once", time.Hour).DropLate())
 		minutes := stream.Tumbling(time.Minute)
 		counts := stream.Window(stream.KeyBy(joined.ByProcessingTime(), self), minutes).Count("count").Parallel(2)
 		counts = stream.AssignTime(counts, "clock", count.Time, 0)

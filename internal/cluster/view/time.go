@@ -51,7 +51,7 @@ type Clock struct {
 	Catch99Seconds  float64 `json:"catch_99_seconds,omitempty"`  // a bound that catches 99 % of them
 	Catch999Seconds float64 `json:"catch_999_seconds,omitempty"` // 99.9 %
 	CatchAllSeconds float64 `json:"catch_all_seconds,omitempty"`
-	AheadTuples     uint64  `json:"ahead_tuples,omitempty"` // more than MaxAhead ahead of all others: they did not move event time
+	AheadTuples     uint64  `json:"ahead_tuples,omitempty"` // too far ahead: they did not move event time
 }
 
 // Standings returns how far event time has come in the operators of a topology; nil if no step assigns event time.

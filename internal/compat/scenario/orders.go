@@ -48,7 +48,7 @@ func buildOrders(e *Env) topology.Topology {
 	t := stream.New("orders")
 	all := stream.AssignTime(e.events(t, "events", stream.Generate(e.Size, orderOf)), "time", event.time, 5*time.Second)
 	asked := stream.Lookup(all, "ask", doubled).Parallel(2)
-	once := stream.KeyBy(asked, event.user).Deduplicate("once", pause)
+	once := stream.KeyBy(asked, event.user).Deduplicate("once", pause).DropLate()
 	days := stream.AggregateWindow(stream.Window(stream.KeyBy(asked, event.address), stream.Days(london)).DropLate(), "days", stream.Sum(event.amount))
 	rows := stream.Enrich(stream.KeyBy(stream.Sort(all, "sort").DropLate(), event.row), stream.KeyBy(stream.Filter(all, "versions", event.version), event.row))
 	e.write(

@@ -38,7 +38,7 @@ func buildPeriods(e *Env) topology.Topology {
 	t := stream.New("periods")
 	all := stream.FlatMap(e.events(t, "events", stream.Generate(e.Size, eventOf)), "tickets", tickets)
 	timed := stream.AssignTime(all, "time", func(v ticket) time.Time { return v.At }, 0)
-	once := stream.KeyBy(timed, func(v ticket) int64 { return v.ID }).Deduplicate("once", remembered)
+	once := stream.KeyBy(timed, func(v ticket) int64 { return v.ID }).Deduplicate("once", remembered).DropLate()
 	e.write(stream.FlatMap(once, "line", func(v ticket, out func(string)) {
 		if v.Repeated {
 			out(line("once", v.ID))

@@ -47,6 +47,8 @@ type Scenario struct {
 	Fails      bool // the run that writes its savepoint ends with a failure; see Env.Fails
 	Endless    bool // a source never ends, so the job is drained when its output is complete
 	Stalls     bool // the sources stand still before the kill, so the sinks' snapshots are newer than theirs
+
+	Refused string // a word of the reason for which the program of its fixtures is refused; see Env.Former
 }
 
 // An Outside is the server that a scenario needs beside its working directory.
@@ -118,6 +120,8 @@ type Env struct {
 	Pauses bool
 	// Fails has a step fail on one tuple, in a scenario that has such a step.
 	Fails bool
+	// Former selects the program that wrote the fixtures, in a scenario that is Refused. So does Pauses.
+	Former bool
 
 	// These are for Services: their addresses, and a function that returns all lines that they have got.
 	Kafka, S3, HTTP string

@@ -11,7 +11,7 @@ import (
 // waits has what waits for time, in the shapes that format 3 treats otherwise: keys that expire behind two sources, behind
 // a Map and by processing time; timers beside an input without event time, and without any; Combine behind sources that
 // may be idle. No source ever is idle, since the results would then be a matter of chance.
-var waits = Scenario{Shape: "waits", Build: buildWaits, Got: Published, Want: wantWaits}
+var waits = Scenario{Shape: "waits", Build: buildWaits, Got: Published, Want: wantWaits, Refused: "TimeBy"}
 
 func init() { All = append(All, under(waits, strategy.Backtrack, strategy.Barrier)...) }
 
@@ -39,7 +39,7 @@ func buildWaits(e *Env) topology.Topology {
 	rules := stream.Filter(e.events(t, "rules", stream.Generate(e.Size, eventOf)), "few", event.hundredth)
 	workA, workB := stream.Filter(a, "a-work", event.atWork), stream.Filter(b, "b-work", event.atWork)
 	shifts := stream.KeyBy(stream.Merge(workA, workB), event.shift)
-	bare := stream.KeyBy(stream.Map(workA, "bare", event.shift), func(shift int64) int64 { return shift })
+	bare := stream.KeyBy(bareNumbers(e, workA), func(n int64) int64 { return n % 4 })
 
 	// Where these keys expire differs from run to run. Their total does not.
 	clocked := stream.KeyBy(workB.ByProcessingTime(), event.shift).ExpireAfter(time.Second).Count("clocked")
@@ -59,6 +59,14 @@ func buildWaits(e *Env) topology.Topology {
 		results(hops.CloseIdle().Count("closed"), "closed"),
 	)
 	return t
+}
+
+// bareNumbers returns a number for each event that tells its shift. In the fixtures their times are unknown.
+func bareNumbers(e *Env, events stream.Stream[event]) stream.Stream[int64] {
+	if e.Former || e.Pauses {
+		return stream.Map(events, "bare", event.shift)
+	}
+	return stream.Map(events, "bare", event.number).TimeBy(func(n int64) time.Time { return eventOf(n).At })
 }
 
 func (v event) team() string { return line("team", v.shift()) }

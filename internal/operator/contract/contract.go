@@ -2,6 +2,7 @@ package contract
 
 import (
 	"sync"
+	"time"
 
 	"github.com/askback/askback/internal/codec/lane"
 	"github.com/askback/askback/internal/eventtime"
@@ -26,6 +27,9 @@ type Task interface {
 	Deploy() uint64
 	// Record makes a number from outside a determinant: a replay gets the one that was given first.
 	Record(fresh uint64) uint64
+	// InFuture reports whether a timestamp, in Unix ns, is more than a tolerance ahead of the clock. A replay gets the
+	// same answer, also in a spout. A clock that was never set has no future.
+	InFuture(at int64, tolerance time.Duration) bool
 	// Shared returns memory that all tasks of a local run share; else nil. What a task reads there needs Record.
 	Shared() *sync.Map
 	// WarnHere warns of what may concern this task alone. Of gather.Warn only an operator's first task is heard.
@@ -54,6 +58,7 @@ func (NoTask) Muted() bool                          { return false }
 func (NoTask) Adopted(string) bool                  { return false }
 func (NoTask) Deploy() uint64                       { return 0 }
 func (NoTask) Record(fresh uint64) uint64           { return fresh }
+func (NoTask) InFuture(int64, time.Duration) bool   { return false }
 func (NoTask) Shared() *sync.Map                    { return nil }
 func (NoTask) WarnHere(string, string)              {}
 func (NoTask) BadRows(int, error)                   {}

@@ -1,6 +1,10 @@
 package expiry
 
-import "github.com/askback/askback/internal/operator/timeline"
+import (
+	"errors"
+
+	"github.com/askback/askback/internal/operator/timeline"
+)
 
 // A Time is the time of a Process in one task, and that of its running call.
 type Time struct {
@@ -53,10 +57,6 @@ func (t *Time) Ahead(at int64) bool { return t.Now != timeline.Min && at-t.Far >
 // any distance ahead.
 func (t *Time) doubts(at int64) bool { return t.Alone && (t.Now == timeline.Min || t.Ahead(at)) }
 
-// UnknownTimes is the warning of a step whose keys expire, if it does not know when its values happened.
-const UnknownTimes = "keys live longer than declared, since the times of the values are not known after a Process " +
-	"or a step that changes their type: declare them with TimeBy"
-
-// EstimatedTimes is the warning of a step that has upgraded expiring keys of formats 1 and 2.
-const EstimatedTimes = "the stored state does not say when its keys had their last values, so these times are " +
-	"estimated, and the keys that exist now can expire early or late"
+// ErrUnknownTimes refuses a step whose keys expire, if it does not know when its values happened.
+var ErrUnknownTimes = errors.New("keys expire by the times of the values, which are not known after a Process or a " +
+	"step that changes their type: declare them with TimeBy, or call ByProcessingTime on the stream")

@@ -74,9 +74,6 @@ type expiring struct {
 }
 
 func (e *expiring) prepare(ctx bolt.Context) (err error) {
-	if e.Times == nil && !e.Clocked {
-		e.x.Warn(expiry.UnknownTimes)
-	}
 	own := ctx.State().Within("results")
 	if e.written, err = state.Open[string, int64](own, "written"); err != nil {
 		return err
@@ -135,7 +132,6 @@ func (e *expiring) upgrade() {
 	if e.Clocked {
 		later = int64(e.Tick)
 	}
-	estimates := e.written.Len() > 0
 	lastKey, last := "", timeline.Min
 	for key, at := range e.written.All() {
 		if at >= last {
@@ -144,9 +140,6 @@ func (e *expiring) upgrade() {
 		s := expiry.Span{First: timeline.Min, Last: min(at+later, timeline.Max), Fresh: at == timeline.Min}
 		e.keys.Keys.Put(key, s)
 		e.written.Delete(key)
-	}
-	if estimates {
-		e.x.WarnOnce(expiry.EstimatedTimes)
 	}
 	if s, ok := e.keys.Keys.Get(lastKey); ok && last > timeline.Min && e.HasAll && !e.Clocked {
 		e.keys.Keys.Entry(lastKey).Last = max(s.Last, min(e.Now+later, timeline.Max))

@@ -10,11 +10,13 @@ import (
 	"github.com/askback/askback/internal/operator/timeline"
 )
 
-// Deduplicate makes a step that drops the values whose key has passed less than d from their time.
-func Deduplicate(x operator.Host, in Input, d time.Duration, next func(operator.Ref)) *operator.Part {
+// Deduplicate makes a step that drops the values whose key has passed less than d from their time. Late
+// values that it cannot judge go to tooLate.
+func Deduplicate(x operator.Host, in Input, d time.Duration, next, tooLate func(operator.Ref)) *operator.Part {
 	f := &deduplicating{Order: New(x, in), passed: expiry.Spans{After: int64(d)}, key: in.Key.Keyer(), next: next}
+	f.tooLate = tooLate
 	p := &operator.Part{Ports: []operator.Push{{At: f.take}}, Prepare: f.prepare, Advance: f.advance, End: f.End,
-		Waiting: f.Waiting, Imported: func() { f.advance(timeline.Min) }}
+		Late: f.LateSoFar, Waiting: f.Waiting, Imported: func() { f.advance(timeline.Min) }}
 	if in.Releases {
 		p.Idle = f.idle
 	}
@@ -33,10 +35,8 @@ type deduplicating struct {
 	next   func(operator.Ref)
 	buf    []byte
 	last   int64 // the time of the value that was decided last
-	warned bool  // see decideHeld
 
-	oldest       int64 // no value that has passed is earlier; only a warning depends on it
-	warnedOfLate bool
+	tooLate func(operator.Ref)
 }
 
 func (f *deduplicating) prepare(ctx bolt.Context) (err error) {
@@ -96,10 +96,6 @@ func (f *deduplicating) find() {
 	if !f.Restored() {
 		return
 	}
-	f.oldest = timeline.End
-	if f.Now != timeline.Min { // an earlier incarnation may have forgotten any
-		f.oldest = timeline.Min
-	}
 	if f.bulk.Load(); f.passed.Due.Load() {
 		return
 	}
@@ -126,8 +122,8 @@ func (f *deduplicating) take(v operator.Ref) {
 	f.find()
 	switch at, ok := f.TimeOf(v); {
 	case !ok:
-	case at < f.Now:
-		f.decideLate(at, v)
+	case at < f.Now && f.x.Rules().ReportsAllLateValues():
+		f.reject(at, v)
 	case f.Sequential || f.Reached(at):
 		f.decide(at, v)
 	default:
@@ -139,61 +135,46 @@ func (f *deduplicating) take(v operator.Ref) {
 func (f *deduplicating) idle() {
 	f.find()
 	for f.Held.Has(timeline.Max) && !f.x.Failed() {
-		f.decideHeld(f.Held.Take())
+		f.decide(f.Held.Take())
 	}
 }
 
-// decideHeld is decide for a value that has waited. Only idle lets a later duplicate pass before such a value.
-func (f *deduplicating) decideHeld(at int64, v operator.Ref) {
-	winner, _ := f.decide(at, v)
-	if winner > at && f.Releases && !f.warned {
-		f.warned = true
-		f.x.WarnOnce("a value was dropped although it is earlier than its duplicate, which had passed while all " +
-			"sources were idle. If the earliest must win, raise IdleAfter to the longest delay between duplicates")
+// reject drops a late value if it is known to be a duplicate. Any other is reported: its original may be forgotten.
+func (f *deduplicating) reject(at int64, v operator.Ref) {
+	if !f.isDuplicate(at, v) {
+		f.CountLate()
+		f.tooLate(v)
 	}
 }
 
-// decideLate is decide for a value behind event time. Only such a value can be the duplicate of a forgotten one.
-func (f *deduplicating) decideLate(at int64, v operator.Ref) {
-	forgets := f.oldest <= f.Now-f.passed.After
-	_, passed := f.decide(at, v)
-	if passed && forgets && !f.warnedOfLate {
-		f.warnedOfLate = true
-		f.x.WarnOnce("a late value has passed, but may be the duplicate of one that the step has forgotten. " +
-			"Raise the bound of AssignTime, or IdleAfter if the value came after a silence")
+// decide emits a value unless it is a duplicate.
+func (f *deduplicating) decide(at int64, v operator.Ref) {
+	if f.isDuplicate(at, v) {
+		return
 	}
+	if !f.bulk.Add(f.buf[:len(f.buf)-8], at) {
+		f.passed.Begin(f.slot(at), expiry.Span{First: at, Last: at})
+	}
+	f.next(v)
 }
 
-// decide emits a value unless it is a duplicate. It returns the time of the value that has passed, this or another.
-func (f *deduplicating) decide(at int64, v operator.Ref) (winner int64, passed bool) {
+// isDuplicate reports whether the step remembers a value of the same key that is near in time. It leaves the key in buf.
+func (f *deduplicating) isDuplicate(at int64, v operator.Ref) bool {
 	f.buf = binary.BigEndian.AppendUint64(f.key.Append(f.buf[:0], v), 0)
 	d := f.passed.After
 	f.last = at
 	for _, near := range [...]int64{at, at - d, at + d} {
 		if s, ok := f.passed.Keys.Peek(f.slot(near)); ok && at-d < s.Last && s.Last < at+d {
-			return s.Last, false
+			return true
 		}
 	}
-	key := f.buf[:len(f.buf)-8]
-	found := func(other int64) bool {
-		winner = other
-		return false
-	}
-	if !f.bulk.Times(key, at-d+1, at+d-1, found) {
-		return winner, false
-	}
-	if !f.bulk.Add(key, at) {
-		f.passed.Begin(f.slot(at), expiry.Span{First: at, Last: at})
-	}
-	f.oldest = min(f.oldest, at)
-	f.next(v)
-	return at, true
+	return !f.bulk.Times(f.buf[:len(f.buf)-8], at-d+1, at+d-1, func(int64) bool { return false })
 }
 
 func (f *deduplicating) advance(now int64) {
 	f.find()
 	f.Rise(now)
-	f.Release(f.decideHeld)
+	f.Release(f.decide)
 	if now == timeline.End {
 		return
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/timeline"
+	"github.com/askback/askback/internal/stored/rules"
 )
 
 // An OverSpec describes a step that gives each value the aggregate of its key's values in a range
@@ -15,6 +16,7 @@ type OverSpec struct {
 	Range       int64          // in nanoseconds; both ends belong to it
 	Acc, Slices *operator.Type // an accumulator, and SliceOf that
 	Add, Merge  func(acc, from operator.Ref)
+	Under       func(rules.Rules) // makes these two what they are under some rules
 
 	Emit func(v, acc operator.Ref) // may use the accumulator up
 	Late func(v operator.Ref)      // nil by processing time
@@ -40,6 +42,7 @@ type over struct {
 }
 
 func (o *over) prepare(ctx bolt.Context) error {
+	o.spec.Under(o.x.Rules())
 	if err := errors.Join(o.ranges.open(ctx), o.Open(ctx)); err != nil {
 		return err
 	}

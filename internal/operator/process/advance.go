@@ -62,10 +62,9 @@ func (p *Task) lag() int64 {
 	return 0
 }
 
-// run fires the timers up to a time, and releases the values before it. Values of that very time wait, since others of
-// the same time may still come. With TimersLast so do its timers.
+// run fires the timers and releases the values before a time. Those of that very time wait, since other values of the
+// same time may still come.
 func (p *Task) run(to int64) {
-	p.reached = to
 	for !p.x.Failed() {
 		t, due := p.nextTimer()
 		l, at := p.nextHeld()

@@ -31,9 +31,6 @@ func (p *Task) track(k *keys, m *keyed.Map) (err error) {
 
 // call gives a value to the processor.
 func (p *Task) call(l *lane, v operator.Ref) error {
-	if p.ties.open {
-		p.checkValue(l, v)
-	}
 	switch p.caller.Restored(); {
 	case l.key != nil && (l.followed || p.caller.Tracks()):
 		p.key = l.key.Append(p.key[:0], v) // a copy: the processor may change the value

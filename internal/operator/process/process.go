@@ -26,14 +26,12 @@ type Spec struct {
 	HasPolicy bool // a failed value is tried again or given up
 
 	Interleaves bool // the order of its values with event time depends on how far a task before it is ahead
-	Partitions  bool // a watermark may be far behind the values before it
 	Overtaken   bool // a later step goes on while its sources are idle
 	First       bool // no step with state comes before it in its operator
 }
 
 // A Task runs a Process in one task. It gives each call its time, and puts timers, the expiry of keys and waiting
-// values into the order of their times. At one time the timers come first, then keys expire, then the values follow.
-// With TimersLast the values come first, then the timers, and then keys expire.
+// values into the order of their times. At one time the values come first, then the timers, and then keys expire.
 type Task struct {
 	Spec
 	expiry.Time
@@ -66,10 +64,8 @@ type Task struct {
 	loaded bool                      // these and the queues have been read from the state
 	once   bool                      // timers fire for the last time: those that they set do not
 
-	closing    bool  // CloseIdle moves the step's time, and no watermark
-	timersLast bool  // a timer fires after the values of its time
-	reached    int64 // the time that run goes to
-	ties       ties
+	closing    bool // CloseIdle moves the step's time, and no watermark
+	timersLast bool // a timer fires after the values of its time; see rules.Rules.TimersFollowValues
 }
 
 // New makes the step. Open calls the processor's method of that name, if it has one. The caller adds
@@ -98,6 +94,7 @@ func New(x operator.Host, s Spec, open func(bolt.Context) error) (*Task, *operat
 // open is called when the processor has opened its timers and its state.
 func (p *Task) open() (err error) {
 	p.opened = true
+	p.timersLast = !p.Clocked && p.x.Rules().TimersFollowValues()
 	p.active = len(p.timers)+len(p.lifetimes)+len(p.expiries) > 0
 	p.plain = !p.Clocked && !p.CloseIdle && len(p.lifetimes) == 0
 	if !p.active || p.x.Rules().ProcessGoesByWatermarks() {
@@ -122,8 +119,8 @@ func (p *Task) open() (err error) {
 	if len(p.lifetimes) == 0 {
 		return nil
 	}
-	if p.unknown {
-		p.x.Warn(expiry.UnknownTimes)
+	if p.unknown && p.x.Rules().RefusesRisks() {
+		return bolt.Permanent(expiry.ErrUnknownTimes)
 	}
 	return p.openHolds(own)
 }
@@ -140,9 +137,6 @@ func (p *Task) load() {
 			if now := l.Load(p.Tick, p.Trust.Bound()); now != timeline.Min {
 				p.Now, p.Mark = now, now
 				p.save()
-				if l.Len() > 0 {
-					p.x.WarnOnce(expiry.EstimatedTimes)
-				}
 			}
 		}
 		p.Mark = p.Now
@@ -240,6 +234,3 @@ func (p *Task) save() {
 		p.kept.Delete("mark")
 	}
 }
-
-// Unstampable reports whether the time of some values is unknown, and no watermark is near it.
-func (p *Task) Unstampable() bool { return p.unknown && p.Partitions }

@@ -1,7 +1,6 @@
 package process
 
 import (
-	"errors"
 	"fmt"
 	"reflect"
 	"time"
@@ -62,17 +61,6 @@ func (p *Task) OpenTimers(name string, typ reflect.Type, key operator.Ref, fire 
 	return t, nil
 }
 
-var errTimersLast = errors.New("TimersLast is called after Open, so a restored task would not have it: call it in Open")
-
-// PutTimersLast implements stream.Context.TimersLast.
-func (p *Task) PutTimersLast() {
-	if p.opened {
-		p.x.Fail(bolt.Permanent(p.x.Named(errTimersLast)))
-		return
-	}
-	p.timersLast = !p.Clocked
-}
-
 // SetTo sets the timer of the key.
 func (t *Timers) SetTo(at time.Time) {
 	p := t.p
@@ -82,9 +70,6 @@ func (t *Timers) SetTo(at time.Time) {
 		return
 	}
 	key := t.Text()
-	if p.ties.open {
-		p.checkTimer(key, ns)
-	}
 	if was, ok := t.Times.Peek(key); ok {
 		if was == ns {
 			return
@@ -109,7 +94,6 @@ func (t *Timers) ring(number uint64, text string, at int64) error {
 	if err := t.Decode(own, t.key); err != nil {
 		return bolt.Permanent(err)
 	}
-	t.p.noteFired(own, at)
 	if t.followed {
 		t.p.x.SetKey(own)
 	}

@@ -20,6 +20,7 @@ type Enrich struct {
 	Pairs *operator.Type
 	Pair  func(pair, left, right operator.Ref)
 	Tied  bool // both come from one log; see tied.go
+	Loose bool // tied values may meet a later round than their own
 }
 
 // An enriching is one task of an Enrich.
@@ -33,13 +34,11 @@ type enriching struct {
 	waiting *order.Hold // the values that came before the table was ready
 	marks   []string    // the keys of the watermarks of the table's channels
 	found   bag.Cursor
-	check   func() // is called at the first value
 
 	deploy  int64 // of the running program. It is no determinant, so it only calls for a greeting
 	greeted bool  // the state has that deploy
 	ready   bool  // what isReady has found; it is asked again while this is false
-	applied int64 // the last round of this incarnation; it only calls for a warning
-	late    bool  // the last turn has met a later round
+	strict  bool  // a tied value that would meet a later round fails the task
 
 	row, pair operator.Ref
 	next      func(operator.Ref)
@@ -73,12 +72,7 @@ func (e Enrich) Part(x operator.Host) *operator.Part {
 func (s *enriching) open(ctx bolt.Context) error {
 	s.deploy = int64(s.x.Deploy())
 	s.Tied = s.Tied && s.x.Rules().EnrichWaits()
-	s.check = func() {
-		if number(s.table.kept, s.marks[0], 0) == timeline.End && number(s.table.kept, keyDeploy, s.deploy) != s.deploy {
-			s.x.Warn("the sources of its table ended in an earlier run, so the table is as that run has computed it. " +
-				"If functions of the table have changed since, take a savepoint and start from that")
-		}
-	}
+	s.strict = s.Tied && !s.Loose && s.x.Rules().RefusesRisks()
 	var err1, err2 error
 	s.bags, err1 = bag.Open(ctx, "rows", nodeSize(s.x, storedNode))
 	if s.waiting, err2 = order.OpenHold(s.x, ctx, "held", s.Sides[0].Row); err2 == nil {
@@ -93,7 +87,9 @@ func (s *enriching) open(ctx bolt.Context) error {
 }
 
 func (s *enriching) apply(c *changes, first bool) error {
-	s.applied = c.round
+	if s.Tied {
+		s.table.kept.Put(keyApplied, c.round)
+	}
 	if first {
 		s.bags.Reset()
 	}
@@ -108,10 +104,6 @@ func (s *enriching) apply(c *changes, first bool) error {
 }
 
 func (s *enriching) take(v operator.Ref) {
-	if s.check != nil {
-		s.check()
-		s.check = nil
-	}
 	if !s.Tied && s.isReady() {
 		s.join(v)
 	} else {
@@ -223,14 +215,10 @@ func (s *enriching) advance(to int64) {
 	s.ready = false
 }
 
-// release joins the next n values that wait, and reports whether the table was ready for that.
-func (s *enriching) release(n int) bool {
-	if !s.isReady() {
-		return false
-	}
-	for ; n > 0 && !s.x.Failed(); n-- {
+// release joins the next n values that wait, if the table is ready for that.
+func (s *enriching) release(n int) {
+	for ; n > 0 && s.isReady() && !s.x.Failed(); n-- {
 		_, v := s.waiting.Take()
 		s.join(v)
 	}
-	return true
 }

@@ -42,12 +42,31 @@ type Cell struct {
 	Where    []func(operator.Ref) bool       // the rows that count
 	Result   operator.Ref                    // an int64, of Mean a float64, of Avg a decimal, else a value
 	Filled   *bool                           // is set with Result, and tells whether any value counts
+	Used     *bool                           // is set by the function that reads Result
 	Problem  error                           // of its declaration
 }
 
 // NewCell returns a cell in which all rows count.
 func NewCell(f Function, values *operator.Type, value func(operator.Ref) operator.Ref, result operator.Ref) Cell {
-	return Cell{Function: f, Type: values, Value: value, Result: result, Filled: new(bool)}
+	return Cell{Function: f, Type: values, Value: value, Result: result, Filled: new(bool), Used: new(bool)}
+}
+
+var errNoValues = errors.New("an aggregation has no values, so its result is NULL, which its type cannot hold: " +
+	"wrap it in table.Nullable, and that in table.Then if another value is to stand for NULL")
+
+// needsValues reports whether the function has no result without values, and the type of its result has no NULL. The
+// sum of an empty table is 0.
+func (c Cell) needsValues() bool {
+	null := nullOf(c.Type.Type)
+	switch c.Function {
+	case Mean, Avg:
+		return true
+	case Sum:
+		return len(c.Where) > 0 && !null.pointer && !null.flagged
+	case Min, Max:
+		return !null.pointer && !null.flagged
+	}
+	return false
 }
 
 // Check returns why the function cannot take its values.
@@ -164,6 +183,7 @@ type cell struct {
 	values *coder
 	n      int64 // values; of those that keep a bag, different ones
 	sum    adder // nil unless the function adds
+	strict bool  // its result must not be used without values
 }
 
 // Part returns the part of one task.
@@ -184,6 +204,9 @@ func (g Group) Part(x operator.Host) *operator.Part {
 }
 
 func (s *grouping) open(ctx bolt.Context) error {
+	for i := range s.cells {
+		s.cells[i].strict = s.cells[i].needsValues() && s.x.Rules().RefusesRisks()
+	}
 	var err1, err2 error
 	s.groups, err1 = state.Open[string, []byte](ctx, "groups")
 	s.bags, err2 = bag.Open(ctx, "values", nodeSize(s.x, storedNode))
@@ -335,7 +358,7 @@ func (s *grouping) compute(key []byte) (err error) {
 	defer caught(s.x, &err)
 	for i := 0; i < len(s.cells) && err == nil; i++ {
 		c := &s.cells[i]
-		*c.Filled = c.n > 0
+		*c.Filled, *c.Used = c.n > 0, false
 		switch c.Function {
 		case Count, Distinct:
 			*operator.As[int64](c.Result) = c.n
@@ -356,6 +379,11 @@ func (s *grouping) compute(key []byte) (err error) {
 		return err
 	}
 	s.result(s.out.row, s.key)
+	for i := range s.cells {
+		if c := &s.cells[i]; c.n == 0 && *c.Used && c.strict {
+			return errNoValues
+		}
+	}
 	s.is.bytes, err = s.out.append(s.is.bytes, s.out.row)
 	return err
 }

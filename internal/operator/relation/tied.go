@@ -2,7 +2,9 @@ package relation
 
 import (
 	"encoding/binary"
+	"errors"
 
+	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/eventtime"
 	"github.com/askback/askback/internal/operator/bag"
 	"github.com/askback/askback/internal/operator/timeline"
@@ -21,6 +23,7 @@ var turns = []byte("turns")
 const (
 	keyTurn    = "turn"     // the last watermark of the stream
 	keyInTurns = "in turns" // how many of the waiting values are in a turn
+	keyApplied = "applied"  // the last round
 )
 
 // endTurn takes a watermark of the stream.
@@ -61,23 +64,21 @@ func (s *enriching) takeTurns() {
 		copy(stamp[:], turn.Item)
 		at, n := int64(binary.BigEndian.Uint64(stamp[:])), turn.Weight
 		s.advanceFor(at, least)
-		if least < at || !s.release(int(n)) {
+		if least < at || !s.isReady() {
 			return
 		}
-		s.noteLate(at != timeline.End && s.applied > lastStampOf(at))
+		if s.strict && at != timeline.End && number(kept, keyApplied, 0) > lastStampOf(at) {
+			s.x.Fail(bolt.Permanent(s.x.Named(errLaterRound)))
+			return
+		}
+		s.release(int(n))
 		bags.Add(turns, stamp[:], -n)
 		*kept.Entry(keyInTurns) -= n
 	}
 }
 
-// noteLate warns at the first of several turns that have met a later round than their own.
-func (s *enriching) noteLate(late bool) {
-	if late && !s.late {
-		s.x.WarnHere("values have met a later state of their table than that of their commit: " +
-			"the table had a bad row then, or the job was changed without a drain")
-	}
-	s.late = late
-}
+var errLaterRound = errors.New("values would meet a later state of their table than that of their commit, since the " +
+	"table had a bad row then, or the job was changed without a drain: to accept that, resume with AcceptLoss on the source")
 
 // lastStampOf returns the last stamp that the round of a turn can have. The first round of a
 // generation is stamped a microsecond after its turn.

@@ -18,7 +18,7 @@ func (s *sessions) continues(at int64) bool {
 }
 
 // covers reports whether an open session of the last key begins by a time. A value of that time has then missed no
-// closed session, unless an earlier value has made the two overlap.
+// closed session.
 func (s *sessions) covers(at int64) bool {
 	o := operator.As[session](s.open.Find(s.buf))
 	if o == nil {

@@ -28,11 +28,9 @@ type sessions struct {
 	moved operator.Ref // an accumulator on its way from one session to another
 
 	// Where CloseIdle may close sessions early, the end of each key's last closed session is kept: a value before it has missed that session.
-	// It is forgotten a gap later, if the key has no open session. Such a value is then late, unless a new session has grown back to it.
+	// It is forgotten a gap later, if the key has no open session. Such a value is then late anyway.
 	closed *state.Map[string, int64] // else nil
 	forget *timeline.Queue           // by the numbers of closed
-
-	lastEnd int64 // no closed session of any key ends later; only a warning depends on it
 }
 
 // A session is one that is open, without its accumulator, which follows its 16 bytes. It ends a gap after Last.
@@ -78,7 +76,7 @@ func (s *sessions) Prepare(ctx bolt.Context) (err error) {
 	}
 	s.Host.Exports(s.table())
 	s.Serve(s.table(), s.windowOf)
-	if s.ReportsMissed() {
+	if s.ClosesEarly() {
 		s.closed, err = state.Open[string, int64](ctx, "closed")
 		t := operator.Scheduled("closed", s.closed, s.forget, func(end *int64) int64 { return s.forgetting(*end) })
 		t.Near = nil // only late values look there
@@ -94,7 +92,6 @@ func (s *sessions) Find() {
 	}
 	s.ready = true
 	s.Read()
-	s.lastEnd = s.Now
 	if s.due.Load() {
 		return
 	}
@@ -119,15 +116,8 @@ func (s *sessions) Begin(at int64, v operator.Ref) operator.Ref {
 		s.Find()
 	}
 	s.buf = s.Keyer.Append(append(s.buf[:0], newest), v)
-	if at+s.gap <= s.Now && !s.continues(at) {
+	if at < s.Now && s.isLate(at, v) {
 		return s.Reject(v)
-	}
-	if at < s.Now && s.closed != nil {
-		if end, ok := s.closed.Peek(s.buf[1:]); ok && at < end {
-			s.Missed(v)
-		}
-	} else if at < s.lastEnd && !s.covers(at) {
-		s.WarnOfMissed("it begins or extends a session, which overlaps its key's earlier one if that is closed")
 	}
 	number := s.open.NextNumber()
 	o := s.at(s.buf)
@@ -152,6 +142,28 @@ func (s *sessions) Begin(at int64, v operator.Ref) operator.Ref {
 		o = s.merge(o.Start, at)
 	}
 	return o.value()
+}
+
+// isLate reports whether a value behind event time may belong to a closed session of its key. To begin or extend a
+// session with it could make the two overlap.
+func (s *sessions) isLate(at int64, v operator.Ref) bool {
+	if s.Host.Rules().ReportsAllLateValues() {
+		forgotten := s.closed == nil || at+s.gap <= s.Now
+		return (forgotten || s.missed(at)) && !s.covers(at)
+	}
+	if at+s.gap <= s.Now && !s.continues(at) {
+		return true
+	}
+	if s.closed != nil && s.missed(at) {
+		s.Missed(v)
+	}
+	return false
+}
+
+// missed reports whether the last key has a closed session that ends after a time.
+func (s *sessions) missed(at int64) bool {
+	end, ok := s.closed.Peek(s.buf[1:])
+	return ok && at < end
 }
 
 // at returns the session of a text, and makes one if there is none.
@@ -213,7 +225,6 @@ func (s *sessions) Advance(now int64) {
 		s.States.Set(s.Acc, o.value())
 		s.open.Delete(key) // before Result, which may change what a snapshot has still to encode
 		s.Revisions.Closed(d.Number)
-		s.lastEnd = max(s.lastEnd, end)
 		if s.closed != nil {
 			s.closed.Delete(text) // for a new number
 			s.forget.Add(s.forgetting(end), s.closed.NextNumber())

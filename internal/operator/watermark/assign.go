@@ -3,6 +3,7 @@ package watermark
 
 import (
 	"encoding/binary"
+	"fmt"
 	"slices"
 	"time"
 
@@ -15,10 +16,14 @@ import (
 // DefaultMaxAhead is the default of stream.Stream.MaxAhead.
 const DefaultMaxAhead = 48 * time.Hour
 
+// DefaultTolerance is how far a timestamp may be ahead of the clock, unless MaxAhead allows more.
+const DefaultTolerance = time.Minute
+
 // A Spec describes an AssignTime.
 type Spec struct {
 	Bound, MaxAhead time.Duration
-	Leaders         int // how many tasks send it their clocks (lead.go); 0: it follows its values
+	Tolerance       time.Duration // how far a timestamp may be ahead of the clock
+	Leaders         int           // how many tasks send it their clocks (lead.go); 0: it follows its values
 }
 
 // Assign makes the step that passes values on to next, and emits the watermarks that follow them.
@@ -61,12 +66,11 @@ func (a *assigner) follow(at int64) {
 	}
 	if at < a.last {
 		a.ledger.Note(a.last - at)
-		a.checkFuture(at)
 	}
 	switch c := a.clocks.Current; {
 	case a.leaders > 0:
 	case at > c.Next:
-		if a.pass(at) {
+		if !a.inFuture(at) && a.pass(at) {
 			a.settle()
 		}
 	case c.Leap != none:
@@ -75,19 +79,18 @@ func (a *assigner) follow(at int64) {
 	}
 }
 
-// checkFuture warns if a late value is of the past while event time is in the future. It reads the machine's clock
-// once for each watermark, and does not log it: no result depends on it.
-func (a *assigner) checkFuture(at int64) {
-	if a.last <= a.checked {
-		return
+// inFuture reports whether a timestamp is too far ahead of the clock to move the watermark, and counts it then.
+func (a *assigner) inFuture(at int64) bool {
+	if !a.x.Rules().IgnoresFutureTimestamps() || !a.x.InFuture(at, a.tolerance) {
+		return false
 	}
-	a.checked = a.last
-	now := time.Now().UnixNano()
-	if at <= now && a.last > now+int64(time.Minute) {
-		a.checked = timeline.End
-		a.x.WarnOnce("a timestamp has moved event time into the future, so correct values are late. Lower MaxAhead, " +
-			"or filter such values before AssignTime; then reset event time with --drop-state and the step's name")
+	a.ledger.NoteAhead()
+	if !a.warned {
+		a.warned = true
+		a.x.WarnOnce(fmt.Sprintf("a timestamp is more than %v ahead of this machine's clock, so it does not move "+
+			"event time, and its results wait. If the job simulates future times, raise MaxAhead", a.tolerance))
 	}
+	return true
 }
 
 // sample takes the time of a leader, or else that of a value which another task passes on, and counts if it is late.
@@ -114,13 +117,15 @@ type assigner struct {
 	carried bool              // it has imported a watermark
 	leaders int               // see Spec
 	leads   []int64           // their times; nil before the first
-	checked int64             // the last watermark that checkFuture has looked at; timeline.End once it has warned
 	ledger  eventtime.Ledger
 	shown   *eventtime.Assigned // the last answer
+
+	tolerance time.Duration // see Spec
+	warned    bool          // of a timestamp in the future
 }
 
 func newAssigner(x operator.Host, s Spec) (*assigner, *operator.Part) {
-	a := &assigner{step: x.StepName(), late: int64(s.Bound), ahead: int64(s.MaxAhead), x: x, checked: none}
+	a := &assigner{step: x.StepName(), late: int64(s.Bound), ahead: int64(s.MaxAhead), x: x, tolerance: s.Tolerance}
 	a.set(none, none, none)
 	prepare := func(bolt.Context) error {
 		if a.forgets = x.Rules().LeapsByTwoDays(); a.forgets {

@@ -13,13 +13,15 @@ import (
 // Idle tells that a source before it may be idle.
 func Combine(x operator.Host, s Spec, form combine.Partial, idle bool, next func(operator.Ref)) *operator.Part {
 	f := newTask(x, s)
-	c := &sliceCombiner{Table: combine.New(s.States, s.States, 0, s.Merge, form, next), f: f, timed: s.Size != timeline.End,
+	merge := func(into, from operator.Ref) { f.Merge(into, from) }
+	c := &sliceCombiner{Table: combine.New(s.States, s.States, 0, merge, form, next), f: f, timed: s.Size != timeline.End,
 		now: timeline.Min, next: timeline.Min, oldest: timeline.Min, sampler: x.Sampler()}
 	f.adder = c
 	p := c.Part(x)
 	prepare := p.Prepare
 	p.Ports, p.Writer, p.Advance, p.Vacate = []operator.Push{s.Take(f)}, c, c.advance, c.vacate
 	p.Prepare = func(ctx bolt.Context) error {
+		f.applyRules()
 		c.passes = c.timed && !x.Rules().CombinesBehindIdleSources() && idle
 		x.Exports(operator.Number("time", func() int64 { return c.now }, func(now int64) {
 			if now != timeline.Max && !x.ResetsTime() { // see operator.Greatest

@@ -7,6 +7,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/timeline"
+	"github.com/askback/askback/internal/stored/rules"
 )
 
 // A Last describes count windows: the last Size values of a key, after Every so many.
@@ -15,8 +16,8 @@ type Last[T, A any] struct {
 	Key         *operator.Keying
 	Add         func(acc *A, v T)
 	Merge       func(into, from *A)
-	Former      *Last[T, A]              // what it is under the rules DistinctByEquality; nil: the same
-	Emit        func(key []byte, acc *A) // may use the accumulator up
+	Under       func(rules.Rules) Last[T, A] // returns what it is under some rules
+	Emit        func(key []byte, acc *A)     // may use the accumulator up
 }
 
 // Count makes the step.
@@ -36,9 +37,7 @@ type countWindows[T, A any] struct {
 }
 
 func (w *countWindows[T, A]) prepare(ctx bolt.Context) (err error) {
-	if w.Former != nil && w.x.Rules().DistinctByEquality() {
-		w.Last = *w.Former
-	}
+	w.Last = w.Under(w.x.Rules())
 	w.open, err = operator.OpenMap(ctx, "windows", reflect.TypeFor[countWindow[A]]())
 	w.x.Exports(w.open.ByKey("windows"))
 	return err

@@ -41,7 +41,7 @@ type slicing struct {
 	from, to int64  // the times of the last value's slice
 	last     *slice // that
 	behind   bool   // that has been merged for some window
-	partly   bool   // its values are late for some window; known only with earliest
+	partly   bool   // its values are late for some window
 	window   int64  // the first and the last window that is to have the value, if results are told before they are final
 	until    int64
 	at       int64  // when it happened
@@ -86,7 +86,7 @@ func (s *slicing) Prepare(ctx bolt.Context) (err error) {
 	if s.rolling == nil {
 		s.Serve(tables[0], s.windowOf)
 	}
-	if s.spare != nil {
+	if s.ClosesEarly() {
 		if s.earliest, err = state.Open[int64, int64](ctx, "earliest"); err != nil {
 			return err
 		}
@@ -112,9 +112,10 @@ func (s *slicing) Begin(at int64, v operator.Ref) operator.Ref {
 		return s.Reject(v)
 	}
 	if s.earliest != nil {
-		if s.note(at); s.partly {
-			s.Missed(v)
-		}
+		s.note(at)
+	}
+	if s.partly {
+		s.Missed(v)
 	}
 	s.buf = s.Keyer.Append(s.buf[:s.head], v)
 	number := s.values.NextNumber()
@@ -139,8 +140,6 @@ func (s *slicing) note(at int64) {
 	}
 }
 
-const missedHops = "the closed hopping windows lack it"
-
 // enter finds the slice of a time, and opens it if need be. It reports false if all windows that hold it are closed.
 func (s *slicing) enter(at int64) bool {
 	s.Find()
@@ -159,11 +158,7 @@ func (s *slicing) enter(at int64) bool {
 	s.use(index)
 	s.from, s.to = from, to
 	s.behind = s.rolling != nil && index <= s.rolling.last
-	missed := s.width > 1 && s.grid.first(at) < s.first
-	s.partly = missed && s.earliest != nil
-	if missed && !s.partly {
-		s.WarnOfMissed(missedHops)
-	}
+	s.partly = s.reports && s.width > 1 && s.grid.first(at) < s.first
 	return true
 }
 
@@ -218,10 +213,8 @@ func (s *slicing) beginEach(at int64, v operator.Ref) operator.Ref {
 	if s.window > s.until {
 		return s.Reject(v)
 	}
-	if first < s.first && s.spare != nil {
+	if first < s.first && s.reports {
 		s.Missed(v)
-	} else if first < s.first {
-		s.WarnOfMissed(missedHops)
 	}
 	return s.inWindow(v)
 }

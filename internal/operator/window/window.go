@@ -12,6 +12,7 @@ import (
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/timeline"
 	"github.com/askback/askback/internal/savepoint"
+	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/state"
 	"github.com/askback/askback/tuple"
 )
@@ -31,6 +32,9 @@ type Spec struct {
 	Large          bool           // accumulators grow with the values
 	Merge          func(into, from operator.Ref)
 	Result         func(to, acc operator.Ref) // sets the value of a result
+
+	// Under returns Merge and Result as they are under some rules. A nil result is that of the Spec.
+	Under func(rules.Rules) (merge, result func(to, from operator.Ref))
 
 	// Take makes the port; see Add.
 	Take func(*Task) operator.Push
@@ -69,17 +73,17 @@ type Task struct {
 	operator.Clock
 	Host      operator.Host
 	Keyer     *operator.Keyer
-	Revisions *Revisions   // nil if results are told only when they are final
-	Acc       operator.Ref // the accumulator of the result that is emitted next
-	None      operator.Ref // the zero accumulator
-	Former    func()       // if not nil, it replaces the aggregation under the rules DistinctByEquality
+	Revisions *Revisions        // nil if results are told only when they are final
+	Acc       operator.Ref      // the accumulator of the result that is emitted next
+	None      operator.Ref      // the zero accumulator
+	Former    func(rules.Rules) // gives the port the function that adds under some rules; may be nil
 
 	kind              Kind
 	adder             adder // the kind, or a combiner
 	again             bool  // there is more to do when a value has been added
 	to                Outputs
-	spare             operator.Ref // room for a value that misses a part of its windows; nil unless CloseIdle may have closed them
-	warned            bool         // see WarnOfMissed
+	reports           bool         // a value that misses a part of its windows is late
+	spare             operator.Ref // room for such a value
 	text              []byte       // the key of the result that is emitted
 	out               operator.Ref // the result
 	start, end, value uintptr      // where its parts are
@@ -134,11 +138,20 @@ func Add[T, A any](f *Task, when func(T) time.Time, add *func(*A, T)) operator.P
 	})
 }
 
-func (f *Task) prepare(ctx bolt.Context) (err error) {
-	if f.Former != nil && f.Host.Rules().DistinctByEquality() {
-		f.Former()
+// applyRules makes the aggregation what it is under the rules of the task's log.
+func (f *Task) applyRules() {
+	if f.Former != nil {
+		f.Former(f.Host.Rules())
 	}
-	if f.Host.Rules().ReportsMissedWindows() && !f.Clocked && f.Hurried {
+	merge, result := f.Under(f.Host.Rules())
+	if f.Merge = merge; result != nil {
+		f.Result = result
+	}
+}
+
+func (f *Task) prepare(ctx bolt.Context) (err error) {
+	f.applyRules()
+	if f.reports = f.ClosesEarly() || !f.Clocked && f.Host.Rules().ReportsAllLateValues(); f.reports {
 		f.spare = f.Values.Make()
 	}
 	if f.Revisions != nil {
@@ -209,8 +222,11 @@ func (f *Task) Reject(v operator.Ref) operator.Ref {
 	return nil
 }
 
-// ReportsMissed reports whether Missed is to be called: CloseIdle may have closed some of a value's windows.
-func (f *Task) ReportsMissed() bool { return f.spare != nil }
+// ClosesEarly reports whether CloseIdle may close windows on values that are within the bound, and the step keeps what
+// it needs to tell these.
+func (f *Task) ClosesEarly() bool {
+	return f.Hurried && !f.Clocked && f.Host.Rules().ReportsMissedWindows()
+}
 
 // Missed reports a value as late that goes into open windows, too. Other steps may run meanwhile, so
 // the caller must not hold an accumulator.
@@ -221,16 +237,6 @@ func (f *Task) Missed(v operator.Ref) {
 	}
 	f.Values.Set(f.spare, v) // they may change what they get
 	f.Reject(f.spare)
-}
-
-// WarnOfMissed tells of the first value that goes into open windows, and is neither in its closed ones nor late.
-func (f *Task) WarnOfMissed(effect string) {
-	if f.warned || f.Clocked {
-		return
-	}
-	f.warned = true
-	f.Host.WarnOnce("a value has exceeded the bound of AssignTime, but is not late for all its windows: " + effect +
-		". Raise the bound: askback time shows how far values come out of order")
 }
 
 // Put emits the result of a window for a key, made of f.Acc.

@@ -31,7 +31,7 @@ func results(t *testing.T, options ...askback.Option) (all []string) {
 	into(dir, "hops", stream.AggregateWindow(stream.Window(keyed, stream.Hopping(time.Hour, time.Minute)).DropLate(), "hops", sum).Parallel(2))
 	into(dir, "sessions", stream.AggregateWindow(stream.Window(keyed, stream.Sessions(5*time.Second)).DropLate(), "sessions", sum))
 	into(dir, "join", stream.Join(keyed, keyed, stream.Between(time.Second, 5*time.Second)).DropLate().Full("join").Parallel(2))
-	into(dir, "once", keyed.Deduplicate("once", time.Minute))
+	into(dir, "once", keyed.Deduplicate("once", time.Minute).DropLate())
 	_, err := askback.Run(t.Context(), st, options...)
 	must.Do(t, err)
 	must.Do(t, filepath.WalkDir(dir, func(path string, d os.DirEntry, err error) error {

@@ -87,7 +87,7 @@ func TestTimeRevisions(t *testing.T) {
 func TestTimeDeduplicate(t *testing.T) {
 	h, orders := sendVisits[Order](t)
 	timed := stream.AssignTime(orders, "clock", func(o Order) time.Time { return o.Time }, 10*time.Second)
-	once := stream.KeyBy(timed, Order.ID).Deduplicate("once", 10*time.Minute)
+	once := stream.KeyBy(timed, Order.ID).Deduplicate("once", 10*time.Minute).DropLate()
 	yields(t, h, once, 2)
 }
 

@@ -55,12 +55,12 @@ func deduplicating(s *scenario, st *stage) {
 		st.say("in the order of arrival")
 		st.plain = func(in []value) []value { return deduplicated(in, by.of, d) }
 		st.build = func(_ *builder, in pipe) pipe {
-			return closing(st, placed(st, stream.KeyBy(in, by.of).Deduplicate(st.name, d)))
+			return closing(st, placed(st, stream.KeyBy(in, by.of).Deduplicate(st.name, d).DropLate()))
 		}
 		return
 	}
 	st.plain = func(in []value) []value { return deduplicated(sorted(mapped(in, canonical(by))), value.key, d) }
 	st.build = func(b *builder, in pipe) pipe {
-		return closing(st, placed(st, b.inOrder(st, in, by).Deduplicate(st.name, d)))
+		return closing(st, placed(st, b.inOrder(st, in, by).Deduplicate(st.name, d).DropLate()))
 	}
 }

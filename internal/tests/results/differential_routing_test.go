@@ -68,12 +68,9 @@ func TestRoutings(t *testing.T) {
 		"sink key that panics": {func(in linkPipe, e *ending) {
 			stream.To(in, "out", picky{keyedEnding{e}}).Drop().IncludePanics()
 		}, 2, "in by sink key", ""},
-		"sink key behind more tasks": {func(in linkPipe, e *ending) {
-			stream.To(chainedByID(passed(in, "a").Parallel(3)), "out", keyedEnding{e})
-		}, 3, "in shuffle, order ends", `step "a" has more tasks than step "in"`},
 		"ToKeyed behind Rebalance": {func(in linkPipe, e *ending) {
 			stream.ToKeyed(stream.KeyBy(passed(in.Rebalance(), "a"), link.id), "out", e)
-		}, 2, "in shuffle, order ends", "Rebalance deals"},
+		}, 2, "in shuffle, order ends", ""},
 		"sorted again": {func(in linkPipe, e *ending) {
 			timed := stream.AssignTime(in, "time", link.when, 0)
 			stream.To(stream.KeyBy(passed(timed.Rebalance(), "a"), link.id).Sort("sort").DropLate(), "out", keyedEnding{e})

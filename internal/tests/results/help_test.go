@@ -46,8 +46,11 @@ func counts[V any](h *streamtest.Harness, s stream.Stream[stream.Result[string, 
 
 // refusal returns the error for which a topology is not built.
 func refusal(h *streamtest.Harness) error {
-	_, err := h.Topology().Builder().Build()
-	return err
+	plan, err := h.Topology().Builder().Build()
+	if err != nil {
+		return err
+	}
+	return plan.Refusal()
 }
 
 // restore restores all tasks from a snapshot of what they have done so far.

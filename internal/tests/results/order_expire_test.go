@@ -96,6 +96,7 @@ func TestExpireAfterKeepsEveryLively(t *testing.T) {
 // Values of unknown time do not expire early, though the watermark is a bound behind them.
 func TestExpireAfterWithoutTimes(t *testing.T) {
 	streamtest.KillEverywhere(t, func(t testing.TB, h *streamtest.Harness) {
+		asReplayed(h)
 		in, timed := orderSource(h, "in", 5*time.Minute)
 		keys := stream.KeyBy(stream.Map(timed, "key", event.key), func(k string) string { return k })
 		out := streamtest.Out(h, "out", keys.ExpireAfter(10*time.Minute).Count("count"))
@@ -109,6 +110,7 @@ func TestExpireAfterWithoutTimes(t *testing.T) {
 // Nor do those of a source that is read ahead.
 func TestExpireAfterWithoutTimesOfTwoSources(t *testing.T) {
 	h := streamtest.New(t)
+	asReplayed(h)
 	fast, fastTimed := orderSource(h, "fast", 0)
 	slow, slowTimed := orderSource(h, "slow", 0)
 	keys := stream.Merge(stream.Map(fastTimed, "fast-key", event.key), stream.Map(slowTimed, "slow-key", event.key))

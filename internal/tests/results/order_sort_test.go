@@ -60,7 +60,7 @@ func TestSortHasLateValues(t *testing.T) {
 // With one source the first to come wins, and with several the earliest. None of them is late behind the step.
 func TestDeduplicateIsSequential(t *testing.T) {
 	eachOrderRun(t, []string{"in0", "once"}, func(r *orderRun, h *streamtest.Harness, all stream.Stream[orderValue]) func() {
-		once := stream.KeyBy(all, orderValue.key).Deduplicate("once", r.d).Parallel(2)
+		once := stream.KeyBy(all, orderValue.key).Deduplicate("once", r.d).DropLate().Parallel(2)
 		out := streamtest.Out(h, "out", once)
 		streamtest.Out(h, "behind", stream.Sort(once.TimeBy(func(v orderValue) time.Time { return v.At }), "sort").DropLate())
 		return func() {
@@ -84,7 +84,7 @@ func TestDeduplicateIsSequential(t *testing.T) {
 func TestDeduplicateOfOneSourceEmitsAtOnce(t *testing.T) {
 	h := streamtest.New(t)
 	in, timed := orderSource(h, "in", time.Minute)
-	out := orderOut(h, "out", stream.KeyBy(timed, event.key).Deduplicate("once", 10*time.Minute))
+	out := orderOut(h, "out", stream.KeyBy(timed, event.key).Deduplicate("once", 10*time.Minute).DropLate())
 	var want []string
 	for _, c := range []struct {
 		at     time.Duration
@@ -93,7 +93,7 @@ func TestDeduplicateOfOneSourceEmitsAtOnce(t *testing.T) {
 		{0, true}, {orderYear2106, true}, {-time.Second, false}, {10*time.Minute - 1, false}, {10 * time.Minute, true},
 		{time.Hour, true}, {time.Hour, false},
 		{51 * time.Minute, false}, // late, and its twin is remembered
-		{10 * time.Minute, true},  // late, and its twin is forgotten
+		{10 * time.Minute, false}, // late, and its twin is forgotten
 		{orderYear2106, false},
 	} {
 		in.Send(at("a", c.at))
@@ -126,11 +126,10 @@ func TestCloseIdleReleasesHeldValues(t *testing.T) {
 		h := streamtest.New(t)
 		in := streamtest.In[event](h, "in")
 		timed := stream.AssignTime(in.Stream().Parallel(sources).IdleAfter(time.Second), "clock", event.when, time.Minute)
-		keys, texts := stream.KeyBy(timed, event.key), stream.KeyBy(stream.Map(timed, "key", event.key), strings.ToLower)
+		keys := stream.KeyBy(timed, event.key)
 		sorted := orderOut(h, "sorted", stream.Sort(timed, "sort").DropLate().CloseIdle())
-		passed := orderOut(h, "passed", keys.Deduplicate("once", time.Minute).CloseIdle())
+		passed := orderOut(h, "passed", keys.Deduplicate("once", time.Minute).DropLate().CloseIdle())
 		exact := streamtest.Out(h, "counts", keys.ExpireAfter(10*time.Minute).Count("count").CloseIdle())
-		untimed := streamtest.Out(h, "texts", texts.ExpireAfter(10*time.Minute).Count("untimed").CloseIdle())
 		in.Send(at("a", time.Second), at("a", 0), at("a", 2*time.Second), at("a", 3*time.Second), at("z", orderYear2106), at("b", 4*time.Second))
 		h.Advance(5 * time.Second)
 		restore(h)
@@ -139,7 +138,6 @@ func TestCloseIdleReleasesHeldValues(t *testing.T) {
 			t.Errorf("%d sources: %q have passed", sources, got)
 		}
 		same(t, exact.Values(), "{a 4}", "{b 1}")
-		same(t, untimed.Values(), "{a 4}", "{b 1}", "{z 1}")
 
 		in.Send(at("a", 5*time.Second), at("a", 6*time.Second))
 		h.Settle() // no source is idle any more
@@ -160,13 +158,13 @@ func TestOrderRefusals(t *testing.T) {
 		"Parallel(2): one task sorts all values":                       func(_, s events) { stream.Sort(s, "step").DropLate().Parallel(2) },
 		`call AssignTime between it and step "in"`:                     func(s, _ events) { stream.Sort(s, "step").DropLate() },
 		"ByProcessingTime: it has no windows":                          func(_, s events) { stream.Sort(s.ByProcessingTime(), "step").DropLate() },
-		"DropLate: the step has no stream of late values":              func(_, s events) { key(s).Deduplicate("step", time.Hour).DropLate() },
+		"DropLate: the step has no stream of late values":              func(_, s events) { key(s).Count("step").DropLate() },
 		"or ByProcessingTime on the stream":                            func(s, _ events) { key(s).Deduplicate("step", time.Hour) },
 		"Deduplicate(0s): take 1ms":                                    func(_, s events) { key(s).Deduplicate("step", 0) },
 		"Deduplicate emits values and aggregates none":                 func(_, s events) { key(s).Every(time.Second).Deduplicate("step", time.Hour) },
 		"Sort emits values and aggregates none":                        func(_, s events) { key(s).Combine().Sort("step").DropLate() },
 		"declare it with TimeBy": func(_, s events) {
-			stream.KeyBy(stream.Map(s, "key", event.key), strings.ToLower).Deduplicate("step", time.Hour)
+			stream.KeyBy(stream.Map(s, "key", event.key), strings.ToLower).Deduplicate("step", time.Hour).DropLate()
 		},
 	} {
 		h := streamtest.New(t)
@@ -201,7 +199,7 @@ func BenchmarkHeld(b *testing.B) {
 					case "Sort":
 						stream.To(stream.Sort(all, "step").DropLate(), "out", orderDiscard[event]{})
 					case "Deduplicate":
-						stream.To(keys.Deduplicate("step", time.Minute), "out", orderDiscard[event]{})
+						stream.To(keys.Deduplicate("step", time.Minute).DropLate(), "out", orderDiscard[event]{})
 					default:
 						stream.To(keys.ExpireAfter(time.Minute).Count("step"), "out", orderDiscard[stream.Entry[string, int64]]{})
 					}

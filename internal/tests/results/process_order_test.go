@@ -177,7 +177,7 @@ func (p *plainClerk) value(v chore) {
 func (p *plainClerk) pass(until time.Time) {
 	for len(p.set) > 0 {
 		t := slices.MinFunc(p.set, func(a, b plainTimer) int { return cmp.Or(a.at.Compare(b.at), a.name-b.name) })
-		if t.at.After(until) {
+		if !t.at.Before(until) {
 			return
 		}
 		t.Delete(t.key)
@@ -230,6 +230,9 @@ func TestProcessAgreesWithAPlainProgram(t *testing.T) {
 			if plain.value(v); sources == 1 && i > 0 {
 				plain.pass(slices.MaxFunc(all[:i+1], func(a, b chore) int { return a.At.Compare(b.At) }).At.Add(-time.Duration(late) * time.Second))
 			}
+		}
+		if sources > 1 {
+			plain.pass(all[len(all)-1].At.Add(1))
 		}
 
 		for range r.IntN(4) {

@@ -174,6 +174,7 @@ func TestErrorOfAValueThatHasWaited(t *testing.T) {
 func TestExpiringStateWithUnknownTimes(t *testing.T) {
 	type other event
 	streamtest.KillEverywhere(t, func(t testing.TB, h *streamtest.Harness) {
+		asReplayed(h)
 		const m = time.Minute
 		in, timed := clockedIn(h, "in", 5*m)
 		keyed := stream.KeyBy(stream.Map(timed, "other", func(e event) other { return other(e) }), func(o other) string { return o.Key })

@@ -28,6 +28,7 @@ import (
 type serialRun struct {
 	t     testing.TB
 	tasks []*task
+	rules rules.Rules // of its tasks
 
 	between func() // if not nil, it is called before each call of a source
 }
@@ -65,6 +66,9 @@ func start(t testing.TB, top *stream.Topology) *serialRun {
 	plan, err := top.Builder().Build()
 	must.Do(t, err)
 	r := &serialRun{t: t}
+	if slices.Contains(slices.Concat(top.Operators()...), "unwrap") { // only earlier rules let job.untimed expire
+		r.rules = rules.Eighth
+	}
 	for _, p := range plan.Tasks {
 		k := &task{run: r, plan: p, streams: map[string]*emitter{}, marks: make([]time.Time, len(p.In))}
 		for _, s := range p.Operator.Streams {
@@ -77,7 +81,7 @@ func start(t testing.TB, top *stream.Topology) *serialRun {
 			}
 		}
 		k.emitter = cmp.Or(k.streams[""], &emitter{task: k})
-		k.open(rules.Latest)
+		k.open(r.rules)
 		r.tasks = append(r.tasks, k)
 	}
 	return r
@@ -118,7 +122,7 @@ func (r *serialRun) restart() {
 		store := k.ctx.State()
 		for store.Begin(true); !must.Get(store.Step(1000)); {
 		}
-		k.open(rules.Latest)
+		k.open(r.rules)
 		must.Do(r.t, k.ctx.State().Apply(store.Take()))
 	}
 }

@@ -24,6 +24,7 @@ func withoutTimes(s stream.Stream[event], name string) stream.Stream[event] {
 // A key of the source that is ahead does not expire when the other one catches up, although its time is unknown.
 func TestKeyOfUnknownTimeOutlivesTheSlowerSource(t *testing.T) {
 	killHereAndThere(t, []string{"firsts"}, func(t testing.TB, h *streamtest.Harness) {
+		asReplayed(h)
 		fast, ahead := clockedIn(h, "fast", 0)
 		slow, behind := clockedIn(h, "slow", 0)
 		out := streamtest.Out(h, "out", firstsOf(stream.Merge(withoutTimes(ahead, "a"), withoutTimes(behind, "b"))))
@@ -75,9 +76,10 @@ func TestDuplicatesDoNotPassAfterCloseIdle(t *testing.T) {
 				var passed stream.Stream[string]
 				switch way {
 				case "Deduplicate":
-					once := stream.KeyBy(timed, event.key).Deduplicate("firsts", 10*time.Minute).CloseIdle()
+					once := stream.KeyBy(timed, event.key).Deduplicate("firsts", 10*time.Minute).DropLate().CloseIdle()
 					passed = stream.Map(once, "text", func(e event) string { return fmt.Sprint(e.Key, " ", e.At.Sub(noon)) })
 				case "unknown times":
+					asReplayed(h)
 					passed = firstsOf(withoutTimes(timed, "map")).CloseIdle()
 				default:
 					passed = firstsOf(timed).CloseIdle()
@@ -127,7 +129,7 @@ func TestCloseIdleEmitsALoneValue(t *testing.T) {
 			return stream.Map(stream.Sort(s, "step").DropLate().CloseIdle(), "key", event.key)
 		},
 		"Deduplicate": func(s events) stream.Stream[string] {
-			return stream.Map(stream.KeyBy(s, event.key).Deduplicate("step", time.Minute).CloseIdle(), "key", event.key)
+			return stream.Map(stream.KeyBy(s, event.key).Deduplicate("step", time.Minute).DropLate().CloseIdle(), "key", event.key)
 		},
 		"ExpireAfter": func(s events) stream.Stream[string] {
 			return stream.Map(stream.KeyBy(s, event.key).ExpireAfter(time.Minute).Count("step").CloseIdle(), "key", key)
@@ -140,6 +142,9 @@ func TestCloseIdleEmitsALoneValue(t *testing.T) {
 		for _, year := range []int{1999, 2026, 2027, 2099} {
 			for tasks := 1; tasks <= 2; tasks++ {
 				h := streamtest.New(t)
+				if strings.HasSuffix(name, "unknown times") {
+					asReplayed(h)
+				}
 				in, timed := idleInput(h, "in", tasks)
 				out := streamtest.Out(h, "out", step(timed))
 				for i := range 4 {
@@ -159,6 +164,7 @@ func TestCloseIdleEmitsALoneValue(t *testing.T) {
 func TestCloseIdleDoesNotRunAwayWithUnknownTimes(t *testing.T) {
 	for _, process := range []bool{false, true} {
 		h := streamtest.New(t)
+		asReplayed(h)
 		in, timed := idleInput(h, "in", 1)
 		keys := firstsOf(withoutTimes(timed, "map")).CloseIdle()
 		if !process {
@@ -198,9 +204,9 @@ func TestRunFailsForTimersWithoutEventTime(t *testing.T) {
 	wantFailure(t, err, `timers "cancel" of step "dunning"`, "AssignTime", "ByProcessingTime")
 }
 
-// Timers that only the end of the input fires give a warning. Watermarks pass through windows of processing time, but
-// beside another input they do not reach the timers.
-func TestRunWarnsOfTimersWithoutEventTime(t *testing.T) {
+// Timers that the end of the input fires are no cause for a warning. Watermarks pass through windows of processing time,
+// but beside another input they do not reach the timers.
+func TestTimersWithoutEventTimeOnInputThatEnds(t *testing.T) {
 	for _, beside := range []bool{false, true} {
 		top := stream.New("timers")
 		timed := stream.AssignTime(stream.From(top, "in", stream.Slice(at("a", 0))), "time", event.when, 0)
@@ -212,7 +218,7 @@ func TestRunWarnsOfTimersWithoutEventTime(t *testing.T) {
 		stream.To(stream.Process("dunning", newDunning, inputs...), "out", unwritten{})
 		var log strings.Builder
 		_, err := askback.Run(t.Context(), top, askback.WithLogger(slog.New(slog.NewTextHandler(&log, nil))))
-		if err != nil || strings.Contains(log.String(), "wait for the end of the input") != beside {
+		if err != nil || strings.Contains(log.String(), "level=WARN") {
 			t.Errorf("beside another input: %v: %v\n%s", beside, err, &log)
 		}
 	}
@@ -231,7 +237,7 @@ func TestDeduplicationMakesNothingLateWhenIdle(t *testing.T) {
 			if keyed := stream.KeyBy(timed, event.key); process {
 				once = stream.Process("once", newFirsts, stream.OnKeyed(keyed, pass)).TimeBy(event.when)
 			} else {
-				once = keyed.Deduplicate("once", time.Minute)
+				once = keyed.Deduplicate("once", time.Minute).DropLate()
 			}
 			other, busy := clockedIn(h, "other", 0)
 			windows := stream.WindowAll(once, stream.Tumbling(time.Minute)).CloseIdle()

@@ -27,7 +27,7 @@ func TestDeduplicateLetsFirstValuesPass(t *testing.T) {
 			in := streamtest.In[event](h, "in")
 			timed := stream.AssignTime(in.Stream().Parallel(2).IdleAfter(time.Minute), "time", event.when, time.Minute)
 			joined := stream.Filter(timed, "join", func(event) bool { return true }).Parallel(channels)
-			once := stream.KeyBy(joined, event.key).Deduplicate("once", time.Hour).Parallel(1)
+			once := stream.KeyBy(joined, event.key).Deduplicate("once", time.Hour).DropLate().Parallel(1)
 			out := orderOut(h, "out", once)
 			streamtest.Out(h, "sorted", stream.Sort(once, "sort").DropLate())
 
@@ -142,7 +142,7 @@ func TestHeldValuesWarn(t *testing.T) {
 		}
 		timed := stream.AssignTime(in, name("time"), event.when, time.Minute)
 		keys := stream.KeyBy(timed, event.key)
-		keys.Deduplicate(name("once"), time.Hour)
+		keys.Deduplicate(name("once"), time.Hour).DropLate()
 		closing(keys.Sort(name("sort")).DropLate())
 		enriched := stream.Enrich(keys, keys).DropLate().Left(name("enrich"))
 		running := keys.Running().ExpireAfter(time.Hour).Count(name("running"))
@@ -167,22 +167,21 @@ func TestHeldValuesWarn(t *testing.T) {
 	})
 }
 
-// A Deduplicate warns only if its release at an idle time has changed which value passes. Values that wait while event
-// time moves are no cause for a warning.
-func TestDeduplicateWarnsOfAnotherWinner(t *testing.T) {
+// A Deduplicate that releases values at an idle time is healthy, and so is one whose values wait while event time moves.
+func TestDeduplicateDoesNotWarn(t *testing.T) {
 	top := stream.New("winner")
 	for step, second := range map[string]time.Duration{"earlier": -time.Second, "later": time.Second} {
 		in := stream.From(top, step+"-in", scripted{bursts: [][]event{{at("a", 0)}, {at("a", second)}}})
 		timed := stream.AssignTime(in.Parallel(2).IdleAfter(time.Second), step+"-time", event.when, time.Minute)
-		stream.KeyBy(timed, event.key).Deduplicate(step, time.Hour)
+		stream.KeyBy(timed, event.key).Deduplicate(step, time.Hour).DropLate()
 	}
 	moving := scripted{all: true}
 	for i := range time.Duration(4) {
 		moving.bursts = append(moving.bursts, []event{at("a", i*time.Second), at("b", i*time.Second)})
 	}
 	timed := stream.AssignTime(stream.From(top, "in", moving).Parallel(2), "time", event.when, time.Minute)
-	stream.KeyBy(timed, event.key).Deduplicate("moving", time.Hour)
-	wantWarnings(t, warningsOf(t, top, 35*time.Second), map[string]string{"earlier": "raise IdleAfter"})
+	stream.KeyBy(timed, event.key).Deduplicate("moving", time.Hour).DropLate()
+	wantWarnings(t, warningsOf(t, top, 35*time.Second), nil)
 }
 
 type wordCount = stream.Result[string, int64]

@@ -48,14 +48,15 @@ func TestManyOpenWindowsWithOffsets(t *testing.T) {
 			if r.IntN(4) == 0 {
 				d = newest - bound - time.Duration(r.Int64N(int64(size))) // just behind the watermark
 			}
-			e, watermark, some := at(fmt.Sprint(r.IntN(keys)), d), noon.Add(newest-bound).Truncate(100*time.Millisecond), false
+			e, watermark, missed := at(fmt.Sprint(r.IntN(keys)), d), noon.Add(newest-bound).Truncate(100*time.Millisecond), false
 			for start := e.At.Add(-time.Duration((e.At.UnixNano() - int64(offset)) % int64(every))); start.Add(size).After(e.At); start = start.Add(-every) {
 				if start.Add(size).After(watermark) {
 					want[window{e.Key, start.UnixNano()}]++
-					some = true
+				} else {
+					missed = true
 				}
 			}
-			if newest = max(newest, d); !some {
+			if newest = max(newest, d); missed {
 				late++
 			}
 			if in.Send(e); r.IntN(400) == 0 {
@@ -163,19 +164,18 @@ func windowsUnderKills(t *testing.T, test func(testing.TB, *streamtest.Harness))
 	}
 }
 
-// The example of docs/time.md.
-func TestSessionsOverlapAfterALateValue(t *testing.T) {
+func TestSessionsDoNotOverlapAfterALateValue(t *testing.T) {
 	h := streamtest.New(t)
 	in := streamtest.In[event](h, "in")
 	results := stream.Window(stream.KeyBy(stream.AssignTime(in.Stream(), "clock", event.when, 0), event.key), stream.Sessions(10*time.Minute)).Count("count")
 	out, late := boundsOutOfSessions(h, results), lateOfWindows(h, results)
 	in.Send(at("a", 0), at("a", 4*time.Minute), at("b", 15*time.Minute), at("a", 9*time.Minute), at("a", -2*time.Minute))
 	h.Finish()
-	same(t, out.Values(), "a 12:00:00-12:14:00 2", "a 12:09:00-12:19:00 1", "b 12:15:00-12:25:00 1")
-	same(t, late.Values(), "11:58 a")
+	same(t, out.Values(), "a 12:00:00-12:14:00 2", "b 12:15:00-12:25:00 1")
+	same(t, late.Values(), "12:09 a", "11:58 a")
 }
 
-// After CloseIdle a value that would have continued a session begins another one, and is late. A value of another key is not.
+// After CloseIdle a value that would have continued a session is late, and begins no other one. A value of another key is not.
 func TestCloseIdleReportsAMissedSession(t *testing.T) {
 	windowsUnderKills(t, func(t testing.TB, h *streamtest.Harness) {
 		in := streamtest.In[event](h, "in")
@@ -187,7 +187,7 @@ func TestCloseIdleReportsAMissedSession(t *testing.T) {
 		in.Send(at("a", 9*time.Minute), at("b", 9*time.Minute), at("c", 10*time.Minute), at("a", 14*time.Minute))
 		in.Send(at("a", 23*time.Minute), at("a", 30*time.Minute), at("a", 13*time.Minute)) // more than a gap later
 		h.Finish()
-		same(t, out.Values(), "a 12:00:00-12:14:00 2", "c 12:00:00-12:10:00 1", "a 12:09:00-12:40:00 5", "b 12:09:00-12:19:00 1", "c 12:10:00-12:20:00 1")
+		same(t, out.Values(), "a 12:00:00-12:14:00 2", "c 12:00:00-12:10:00 1", "a 12:14:00-12:40:00 3", "b 12:09:00-12:19:00 1", "c 12:10:00-12:20:00 1")
 		same(t, late.Values(), "12:09 a", "12:13 a")
 	})
 }
@@ -220,7 +220,7 @@ func TestCloseIdleReportsMissedHoppingWindows(t *testing.T) {
 	}
 }
 
-// So does one in a step behind CloseIdle. Without CloseIdle a value is late only if it misses all its windows.
+// So does one in a step behind CloseIdle. Without CloseIdle other values miss a window, and are late too.
 func TestMissedWindowsBehindCloseIdle(t *testing.T) {
 	for _, closeIdle := range []bool{false, true} {
 		h := streamtest.New(t)
@@ -242,7 +242,7 @@ func TestMissedWindowsBehindCloseIdle(t *testing.T) {
 			same(t, late.Values(), "12:01 b")
 		} else { // the session of a is emitted after 12:01
 			same(t, out.Values(), "12:00 a 1", "12:01 b 1", "12:01 c 1", "12:02 c 1")
-			same(t, late.Values())
+			same(t, late.Values(), "12:00 a", "12:01 b")
 		}
 	}
 }

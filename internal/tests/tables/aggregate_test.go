@@ -110,18 +110,18 @@ func TestTotalOfDecimalsAndNulls(t *testing.T) {
 func TestAggregationsSkipSQLNull(t *testing.T) {
 	type stocks struct {
 		Sum, Max sql.NullInt64
-		Mean     float64
+		Mean     *float64
 	}
 	c := catalogueOf(t, func(articles table.Table[article]) table.Table[stocks] {
 		return table.Total(articles, "total", table.Fill(func(r *stocks) table.Fields[article] {
 			return table.Fields[article]{
 				table.Sum(article.stock).Into(&r.Sum),
 				table.Max(article.stock).Into(&r.Max),
-				table.Mean(article.stock).Into(&r.Mean),
+				table.Nullable(table.Mean(article.stock)).Into(&r.Mean),
 			}
 		}))
 	})
-	c.shows("{Sum:{Int64:0,Valid:false},Max:{Int64:0,Valid:false},Mean:0}", article{ID: 1})
+	c.shows("{Sum:{Int64:0,Valid:false},Max:{Int64:0,Valid:false},Mean:null}", article{ID: 1})
 	c.shows("{Sum:{Int64:-5,Valid:true},Max:{Int64:-5,Valid:true},Mean:-5}",
 		article{ID: 2, Stock: sql.NullInt64{Int64: -5, Valid: true}})
 }

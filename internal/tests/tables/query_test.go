@@ -199,16 +199,16 @@ func (c *composer) aggregation() (table.Aggregation[row, int64], func([]row) int
 	case 0:
 		return table.Count[row](), over(func(v []int64) int64 { return int64(len(v)) })
 	case 1:
-		return table.Sum(of), over(sum)
+		return orZero(table.Sum(of)), over(sum)
 	case 2:
-		return table.Min(of), over(slices.Min)
+		return orZero(table.Min(of)), over(slices.Min)
 	case 3:
-		return table.Max(of), over(slices.Max)
+		return orZero(table.Max(of)), over(slices.Max)
 	case 4:
 		return table.CountDistinct(of), over(func(v []int64) int64 { return int64(len(slices.Compact(v))) })
 	case 5:
 		tenths := func(mean float64, _ int64) int64 { return int64(10 * mean) }
-		return table.Both(table.Mean(of), table.Count[row](), tenths), over(func(v []int64) int64 { return tenths(float64(sum(v))/float64(len(v)), 0) })
+		return orZero(table.Both(table.Mean(of), table.Count[row](), tenths)), over(func(v []int64) int64 { return tenths(float64(sum(v))/float64(len(v)), 0) })
 	case 6:
 		a, compute := c.aggregation()
 		odd := func(r row) bool { return of(r)%2 != 0 }
@@ -219,6 +219,11 @@ func (c *composer) aggregation() (table.Aggregation[row, int64], func([]row) int
 	a, first := c.aggregation()
 	b, second := c.aggregation()
 	return table.Both(a, b, func(a, b int64) int64 { return 3*a - b }), func(rows []row) int64 { return 3*first(rows) - second(rows) }
+}
+
+// orZero is COALESCE(a, 0).
+func orZero(a table.Aggregation[row, int64]) table.Aggregation[row, int64] {
+	return table.Then(table.Nullable(a), func(n *int64) int64 { return *cmp.Or(n, new(int64)) })
 }
 
 func groups(rows []row, key func(row) int64) map[int64][]row {
