@@ -9,7 +9,7 @@ import (
 	"github.com/askback/askback/format"
 )
 
-// The strategies in docs/connect/sinks.md and the errors in kafka-sink.md are those of the code.
+// The strategies in docs/guides/connect.md and the errors in kafka-sink.md are those of the code.
 func TestKafkaSinkPage(t *testing.T) {
 	page := connectPage(t, "kafka-sink")
 	sink := func() *kafka.Producer[string] {

@@ -170,7 +170,7 @@ journal.clicks.nats.clicks.app tap
 	s.until("the topology has written each line once", func() bool { return s.cat("seen.????????") == want })
 }
 
-// The table under "Strategies" in sinks.md has a row for each of these sinks.
+// The table under "Strategies" in connect.md has a row for each of these sinks.
 func TestConnectRejectedStrategies(t *testing.T) {
 	type row struct{ N int }
 	publish := func(atLeastOnce bool) stream.Sink[row] {
@@ -192,11 +192,11 @@ func TestConnectRejectedStrategies(t *testing.T) {
 // which a job with the sink has no plan.
 func checkStrategies[T any](t *testing.T, name string, sink stream.Sink[T]) {
 	t.Helper()
-	_, table, _ := strings.Cut(connectPage(t, "sinks"), "## Strategies")
+	_, table, _ := strings.Cut(connectPage(t, connectGuide), "## Strategies")
 	cells := func(first string) []string {
 		found := regexp.MustCompile(`(?m)^\| ` + regexp.QuoteMeta(first) + ` \| (.*) \|$`).FindStringSubmatch(table)
 		if found == nil {
-			t.Fatalf("sinks.md has no row for %s", first)
+			t.Fatalf("connect.md has no row for %s", first)
 		}
 		return strings.Split(found[1], " | ")
 	}
@@ -204,21 +204,21 @@ func checkStrategies[T any](t *testing.T, name string, sink stream.Sink[T]) {
 	for _, under := range strategy.All() {
 		column := slices.Index(header, "`"+under.String()+"`")
 		if column < 0 {
-			t.Fatalf("sinks.md has no column for %v", under)
+			t.Fatalf("connect.md has no column for %v", under)
 		}
 		var value T
 		top := stream.New("t")
 		stream.To(stream.From(top, "in", stream.Slice(value)), "out", sink)
 		_, err := askback.Plan(top, askback.WithStrategy(under))
 		if (row[column] == "rejected") != (err != nil) {
-			t.Errorf("sinks.md says %q for %s under %v; the error is %v", row[column], name, under, err)
+			t.Errorf("connect.md says %q for %s under %v; the error is %v", row[column], name, under, err)
 		}
 	}
 }
 
 // Readers search the tables under "Common errors" for the message that they got.
 func TestConnectErrorMessages(t *testing.T) {
-	for _, page := range []string{"files", "jetstream", "postgres"} {
+	for _, page := range []string{"files", "postgres"} {
 		source := read(t, root+"/bolt/bolt.go") + read(t, root+"/internal/connector/scan/scanner.go")
 		sources := append(glob(t, root, "connect", page, "*.go"), glob(t, root, "internal/connector/sink", "*.go")...)
 		if page == "files" {
