@@ -92,7 +92,11 @@ func beginFrom(t *testing.T, s scenario.Scenario, fixture []byte, pg *pgtest.Ser
 			must.Do(t, os.RemoveAll("store"))
 			from = askback.WithSavepoint(savedFile)
 		}
-		report := runToEnd(t, s, e, from)
+		options := []askback.Option{from}
+		if fromFile && s.Outside == scenario.Services { // an HTTP sink cannot tell that a file is the newest savepoint
+			options = append(options, askback.WithWriteAgain("posts"))
+		}
+		report := runToEnd(t, s, e, options...)
 		if !report.Moved || early.Load() || report.Totals().Dropped != s.Dropped {
 			t.Errorf("moved: %v; a source began at its first value: %v; %d tuples dropped, want %d", report.Moved, early.Load(), report.Totals().Dropped, s.Dropped)
 		}
