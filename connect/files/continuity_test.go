@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/askback/askback/connect/files/internal/follow"
-	"github.com/askback/askback/connect/files/internal/fsys"
 	"github.com/askback/askback/format"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/stream"
@@ -34,6 +33,24 @@ func (s *reportSite) awaitWarning(texts ...string) {
 	s.t.Fatalf("no warning has %q: %q", texts, s.warned(""))
 }
 
+// fails waits for the run to fail with ErrChanged and all these texts.
+func (s *reportSite) fails(texts ...string) {
+	s.t.Helper()
+	err := s.ended()
+	for _, text := range texts {
+		if !errors.Is(err, ErrChanged) || !strings.Contains(err.Error(), text) {
+			s.t.Fatalf("the error is %v, want %q", err, text)
+		}
+	}
+}
+
+func (s *reportSite) wantSilence() {
+	s.t.Helper()
+	if all := s.warned(""); len(all) > 0 {
+		s.t.Errorf("it warns: %q", all)
+	}
+}
+
 func TestNewFileBeginsLikeADeletedOne(t *testing.T) {
 	for _, name := range []string{"tuesday.log", "monday.log", "monday-2.log", "sub/monday.log"} {
 		for _, lines := range []int{5, 100} {
@@ -47,13 +64,13 @@ func TestNewFileBeginsLikeADeletedOne(t *testing.T) {
 				s.stop()
 				s.remove("monday.log")
 				s.start()
-				s.awaitWarning("cannot tell whether", "monday.log")
+				s.listed()
 				s.listed()
 				s.stop()
 				s.add(name, s.expect(strings.Split(strings.TrimSpace(text), "\n")...)+s.next(1))
 				s.start()
 				s.judge()
-				s.awaitWarning("begins with the same text", name)
+				s.wantSilence()
 			})
 		}
 	}
@@ -68,7 +85,7 @@ func TestNumberedFileBeginsLikeADeletedOne(t *testing.T) {
 	s.remove("monday.log")
 	s.start()
 	s.judge()
-	s.awaitWarning("takes", "monday-2.log for the file")
+	s.wantSilence()
 }
 
 // A longer copy replaces a log. It may differ where the fingerprint does not look.
@@ -101,11 +118,13 @@ func TestCopyDiffersInItsMiddle(t *testing.T) {
 				if when != "running" {
 					s.start()
 				}
-				s.judge()
 				if differs {
-					s.awaitWarning("differs from the text", "a.log")
-				} else if len(s.warned("")) > 0 {
-					t.Errorf("it warns: %q", s.warned(""))
+					s.fails("a.log", "differs before line", "SkipChanged")
+					s.source.SkipChanged()
+					s.start()
+				}
+				if s.judge(); !differs {
+					s.wantSilence()
 				}
 			})
 		}
@@ -130,8 +149,10 @@ func TestLogIsEditedInItsMiddle(t *testing.T) {
 				s.rename("a.log", "a.log.1")
 			}
 			s.log("a.log", 3000)
+			s.fails("a.log", "differs before line", "SkipChanged")
+			s.source.SkipChanged()
+			s.start()
 			s.judge()
-			s.awaitWarning("was overwritten before line", "a.log")
 		})
 	}
 }
@@ -222,49 +243,47 @@ func TestFileHasLostItsEnd(t *testing.T) {
 	}
 }
 
-func TestFollowWarns(t *testing.T) {
-	for want, story := range map[string]func(s *reportSite){
-		"moved out of sight": func(s *reportSite) { must.Do(s.t, os.Rename(s.path("a.log"), s.t.TempDir()+"/a.log")) },
-		"ends within a line": func(s *reportSite) {
-			s.add("a.log", "cut")
-			s.rename("a.log", "a.log.1")
-		},
-		"if there was a file a.log.2": func(s *reportSite) {
-			s.stop()
-			s.roll("a.log.3")
-			s.roll("a.log.1")
-			s.start()
-		},
-		"may begin with too": func(s *reportSite) { // so the file of its name may be a later one
-			s.add("b.log", s.expect("banner"))
-			s.await(true)
-			s.stop()
-			s.add("next", "banner\n"+s.next(1))
-			s.rename("next", "b.log")
-			s.start()
-		},
-		"written and deleted": func(s *reportSite) {
-			if !fsys.SendsEvents(s.dir) {
-				s.t.Skip("the file system of the temporary directory sends no events")
-			}
-			for i := 0; len(s.warned("written and deleted")) == 0 && i < 1000; i++ { // a listing may see one
-				name := fmt.Sprintf("brief%d.log", i)
-				s.add(name, "no line feed")
-				s.remove(name)
-				time.Sleep(10 * time.Millisecond)
-			}
-		},
-	} {
-		t.Run(want, func(t *testing.T) {
+func TestRotatedFileIsMissing(t *testing.T) {
+	for _, remedy := range []string{"put back", "SkipLost"} {
+		t.Run(remedy, func(t *testing.T) {
 			t.Parallel()
-			s := newReportSite(t, "*.log")
-			s.log("a.log", 50)
+			s := newReportSite(t, "a.log")
+			s.source.set.HeldAfter = 50 * time.Millisecond
+			s.begin("a.log")
+			s.roll("a.log.3")
+			if remedy == "put back" {
+				s.roll("away")
+				must.Do(t, os.Rename(s.path("away"), s.store+"-away"))
+			}
+			s.roll("a.log.1")
+			s.resume("a.log")
+			s.fails("a.log.2 is missing", "SkipLost")
+			if remedy == "put back" {
+				must.Do(t, os.Rename(s.store+"-away", s.path("a.log.2")))
+			} else {
+				s.source.SkipLost()
+			}
 			s.start()
-			s.await(true)
-			story(s)
-			s.awaitWarning(want)
+			s.judge()
 		})
 	}
+}
+
+// A file that is moved away is no loss until its writer goes on in it.
+func TestWriterGoesOnOutOfSight(t *testing.T) {
+	t.Parallel()
+	s := newReportSite(t, "a.log")
+	s.log("a.log", 50)
+	writer := must.Get(os.OpenFile(s.path("a.log"), os.O_WRONLY|os.O_APPEND, 0))
+	defer writer.Close()
+	s.start()
+	s.await(true)
+	must.Do(t, os.Rename(s.path("a.log"), t.TempDir()+"/a.log"))
+	s.log("a.log", 1)
+	s.await(true)
+	s.wantSilence()
+	must.Get(writer.WriteString("lost\n"))
+	s.fails("out of sight", "SkipLost")
 }
 
 // The position is large, so most snapshots hold only its changes.

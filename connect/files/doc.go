@@ -1,6 +1,5 @@
 // Package files reads the records of files, follows files that grow, and writes values to files, each
-// exactly once. The manuals are docs/connect/files.md, follow.md and logs.md: options, guarantees,
-// failures, limits and errors.
+// exactly once. The manual is docs/connect/files.md.
 //
 // # The nouns
 //

@@ -131,14 +131,14 @@ func TestNumberedFilesKeepTheOrder(t *testing.T) {
 	}
 }
 
-func TestNumberedFilesThatWereBegunApartAreNamed(t *testing.T) {
+func TestNumberedFilesThatWereBegunApartAreRead(t *testing.T) {
 	t.Parallel()
 	s := newSteppedSite(t, 3)
 	s.write("a-1.log", "a-2.log")
 	s.step(3)
 	s.write("a.log")
-	if s.settle(); !slices.ContainsFunc(s.h.said(), func(text string) bool { return isReport(text, follow.SayNumbered) }) {
-		t.Errorf("it says %q", s.h.said())
+	if s.settle(); !slices.Equal(slices.Sorted(slices.Values(s.h.out)), slices.Sorted(slices.Values(s.want))) {
+		t.Errorf("%d lines of %d", len(s.h.out), len(s.want))
 	}
 }
 

@@ -30,7 +30,7 @@ type FollowSource[T any] struct {
 // The source recognises a file by its inode and its content, after a rename, a copy or compression.
 // It finds the rotated files of a log beside it, also if no pattern matches them, and reads them in the
 // order in which they were written. If records are gone that it has not read, it fails the topology with
-// ErrChanged. Where it cannot tell, it warns. docs/connect/follow.md has the guarantee and the limits.
+// ErrChanged. docs/connect/files.md has the guarantee, and what it assumes of writers and rotators.
 func Follow[T any](f format.Format[T], patterns ...string) *FollowSource[T] {
 	set, untyped := follow.NewSource(recordsOf(source.FormatOf(f)), patterns)
 	return &FollowSource[T]{(*connect.Source[T])(unsafe.Pointer(untyped)), set}
@@ -60,6 +60,9 @@ func (s *FollowSource[T]) MaxRecord(n int) *FollowSource[T] {
 	return s
 }
 
+// FollowLinks is as Source.FollowLinks.
+func (s *FollowSource[T]) FollowLinks() *FollowSource[T] { s.set.FollowLinks = true; return s }
+
 // FromEnd passes over the records that are complete when the topology first starts. A resumed
 // topology goes on from its positions, and files that appear later are read from their beginning.
 func (s *FollowSource[T]) FromEnd() *FollowSource[T] { s.set.FromEnd = true; return s }
@@ -82,11 +85,12 @@ func (s *FollowSource[T]) RereadChanged() *FollowSource[T] { s.set.RereadChanged
 
 // SkipChanged goes on in such a file behind its former length, or at its end if it is shorter. It is
 // for a log that has lost its end in a power cut. Records that have taken the place of that are skipped.
+// It also goes on at its offset in a file whose text has changed before that.
 func (s *FollowSource[T]) SkipChanged() *FollowSource[T] { s.set.SkipChanged = true; return s }
 
 // FlushAfter sets how long a log must be quiet before JoinLog emits its last entry; 2 s by default.
 // A partial line waits ten times as long. Only time counts in which the task has read all that its
-// files have, so a backlog, backpressure or a restart splits no entry.
+// files have, so a backlog, backpressure or a restart splits no entry. A line that comes later begins a new one.
 func (s *FollowSource[T]) FlushAfter(d time.Duration) *FollowSource[T] {
 	s.set.FlushAfter = d
 	return s

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/askback/askback/connect/files/internal/follow"
 	"github.com/askback/askback/format"
 	"github.com/askback/askback/internal/connector/source"
 	"github.com/askback/askback/internal/connector/source/reading"
@@ -28,7 +27,7 @@ func TestClusterGoesOnFromRelease02(t *testing.T) {
 		h.tasks = append(h.tasks, &modelTask{Task: reading.TaskOf(t.Context()), of: h})
 	}
 	var want []string
-	round := func(files, readers int, warning bool) {
+	round := func(files, readers int) {
 		t.Helper()
 		for i := range files {
 			want = append(want, fmt.Sprint("line ", len(want)))
@@ -45,18 +44,18 @@ func TestClusterGoesOnFromRelease02(t *testing.T) {
 		for i, task := range h.tasks {
 			source.Inspect(append([]byte{0}, task.snapshot...), func(string, json.RawMessage, bool) { have[i] = true })
 		}
-		if len(have) != readers || slices.ContainsFunc(h.said(), func(text string) bool { return isReport(text, follow.SayApart) }) != warning {
+		if len(have) != readers {
 			t.Fatalf("with %d files: the tasks %v read, want %d; warnings: %q", files, have, readers, h.said())
 		}
 	}
-	round(12, 3, true)
+	round(12, 3)
 	h.kill()
 	h.rules = rules.Latest
-	round(16, 3, true)
+	round(16, 3)
 	h.rescale(3, true)
-	round(20, 1, false)
+	round(20, 1)
 	h.rescale(1, true)
-	round(22, 1, false)
+	round(22, 1)
 	h.rescale(3, false)
-	round(24, 3, false)
+	round(24, 3)
 }

@@ -117,13 +117,15 @@ func TestWriterGoesOnInADeletedFile(t *testing.T) {
 				t.Errorf("a writer that is idle has caused %q", all)
 			}
 			must.Get(writer.WriteString("lost\n"))
-			s.awaitWarning("a.log is deleted, and its writer still appends to it")
+			s.fails("its writer still appends to it", "SkipLost")
+			s.log("a.log", 1)
+			s.start()
+			s.judge()
 		})
 	}
 }
 
-// Lines can be lost at each copy and truncation, whatever the source has read by then.
-func TestCopyAndTruncateWarns(t *testing.T) {
+func TestCopyAndTruncateIsSilent(t *testing.T) {
 	t.Parallel()
 	for _, stopped := range []bool{false, true} {
 		for _, unread := range []int{0, 5} {
@@ -145,7 +147,8 @@ func TestCopyAndTruncateWarns(t *testing.T) {
 					s.start()
 				}
 				s.await(true)
-				s.awaitWarning("a.log was copied and truncated")
+				s.judge()
+				s.wantSilence()
 			})
 		}
 	}

@@ -11,11 +11,9 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
-	"github.com/askback/askback/connect/files/internal/follow"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/suite"
 )
@@ -120,11 +118,7 @@ func TestFollowJavaLoggers(t *testing.T) {
 			if files := must.Get(filepath.Glob(s.path("*/a*"))); len(files)+len(must.Get(filepath.Glob(s.path("a*")))) < 10 {
 				t.Error("the log was hardly rotated")
 			}
-			// That policy compresses on several threads, so an older archive can have the later time. Judge has seen the order.
-			overtaken := func(warning string) bool {
-				return name == "logback by size and time" && isReport(warning, follow.SayOrder)
-			}
-			if warnings := slices.DeleteFunc(s.warned(""), overtaken); len(warnings) > 0 {
+			if warnings := s.warned(""); len(warnings) > 0 {
 				t.Errorf("it warns: %q", warnings)
 			}
 		})

@@ -102,13 +102,13 @@ func (s *reportSite) reach() {
 	}
 }
 
-// judge stops after the last expected line. It wants each line once and in order, or else one of some warnings.
-func (s *reportSite) judge(excuses ...string) {
+// judge stops after the last expected line. It wants each line once and in order.
+func (s *reportSite) judge() {
 	s.t.Helper()
 	s.reach()
 	s.stop()
 	got, i := s.out.read(), 0
-	if slices.Equal(got, s.want) || slices.ContainsFunc(excuses, func(text string) bool { return len(s.warned(text)) > 0 }) {
+	if slices.Equal(got, s.want) {
 		return
 	}
 	for i < min(len(got), len(s.want)) && got[i] == s.want[i] {
@@ -143,7 +143,6 @@ func past(n int) []byte {
 
 // The stories are those of real rotators and writers.
 func TestFollowReports(t *testing.T) {
-	const missing, disorder = "missing", "their order"
 	stories := map[string]func(s *reportSite){
 		"release 0.2 has passed over archives in zip and xz": func(s *reportSite) {
 			for i, name := range []string{"a.2026-01-30.0.log.zip", "a.log.1.xz"} {
@@ -258,7 +257,7 @@ func TestFollowReports(t *testing.T) {
 				s.stamp(name + ".gz")
 			}
 			s.resume("a-2026-01-03.log")
-			s.judge(missing)
+			s.judge()
 		},
 		"a log is empty at the first start, and log4j rotates it during a stop": func(s *reportSite) {
 			s.follow("*.log")
@@ -267,7 +266,7 @@ func TestFollowReports(t *testing.T) {
 			s.roll("a-1.log")
 			s.gzip("a-1.log")
 			s.resume("a.log")
-			s.judge(missing)
+			s.judge()
 		},
 		"a log begins during a stop, and is rotated into olddir": func(s *reportSite) {
 			s.follow("*.log")
@@ -275,14 +274,14 @@ func TestFollowReports(t *testing.T) {
 			must.Do(s.t, os.Mkdir(s.path("old"), 0o777))
 			s.roll("old/a.log.1")
 			s.resume("a.log")
-			s.judge(missing)
+			s.judge()
 		},
 		"rotated names have the name of the month": func(s *reportSite) {
 			s.begin("a.log")
 			s.roll("a-31-Jan-2026.log")
 			s.roll("a-01-Feb-2026.log")
 			s.resume("a.log")
-			s.judge(missing)
+			s.judge()
 		},
 		"lumberjack compresses the newest file first": func(s *reportSite) {
 			s.begin("a.log")
@@ -295,7 +294,7 @@ func TestFollowReports(t *testing.T) {
 				s.stamp(name + ".gz")
 			}
 			s.resume("a.log")
-			s.judge(disorder)
+			s.judge()
 		},
 		"the JVM uses its numbers in a ring": func(s *reportSite) {
 			for i := range 4 {
@@ -306,7 +305,7 @@ func TestFollowReports(t *testing.T) {
 				s.roll(name)
 			}
 			s.resume("a.log")
-			s.judge(disorder)
+			s.judge()
 		},
 		"a file from before the first start is compressed later": func(s *reportSite) {
 			s.add("a-1.log", string(past(1)))
@@ -314,15 +313,18 @@ func TestFollowReports(t *testing.T) {
 			s.roll("a-2.log")
 			s.gzip("a-1.log")
 			s.stamp("a-1.log.gz")
+			s.expect(strings.Split(strings.TrimSpace(string(past(1))), "\n")...) // it looks like the next generation
 			s.resume("a.log")
-			s.judge(disorder)
+			s.judge()
 		},
-		"rotated names have a random part": func(s *reportSite) {
+		"rotated names have a random part, and a pattern of their own": func(s *reportSite) {
+			s.follow("a*.log")
+			s.source.OldestFirst()
 			s.begin("a.log")
 			s.roll("a-5f.log")
 			s.roll("a-c9.log")
 			s.resume("a.log")
-			s.judge(missing)
+			s.judge()
 		},
 		"logrotate shreds a file that it has compressed": func(s *reportSite) {
 			s.follow("*.log")
@@ -369,9 +371,8 @@ func TestFollowReports(t *testing.T) {
 				must.Get(f.WriteString(s.next(200)))
 				s.await(true)
 			}
-			if s.judge(); len(s.warned("the same text")) > 0 {
-				s.t.Errorf("it warns: %q", s.warned("the same text"))
-			}
+			s.judge()
+			s.wantSilence()
 		},
 	}
 	for name, story := range stories {

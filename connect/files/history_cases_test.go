@@ -6,12 +6,10 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/askback/askback/connect/files/internal/follow"
 	"github.com/askback/askback/connect/files/internal/fsys"
 	"github.com/askback/askback/format"
 	"github.com/askback/askback/internal/connector/source/reading"
@@ -56,12 +54,7 @@ func TestFileIsRotatedBeforeItsTurn(t *testing.T) {
 			l.write()
 			h.catchUp()
 
-			h.late = false // no line was written to a file that had ended
 			h.check()
-			truncated := func(text string) bool { return isReport(text, follow.SayTruncated) }
-			if reports := slices.DeleteFunc(h.said(), truncated); len(reports) > 0 {
-				t.Errorf("the source says: %q", reports)
-			}
 		})
 	}
 }
@@ -83,7 +76,6 @@ func TestRotationsAfterABanner(t *testing.T) {
 			l.write()
 			h.catchUp()
 
-			h.banners, h.late = true, false
 			h.check()
 		})
 	}
@@ -104,16 +96,15 @@ func TestLateLineIsCompressed(t *testing.T) {
 	l.write()
 	h.catchUp()
 
-	h.late = true
-	must.Get(writer.Write(l.next(1)))
+	must.Get(writer.Write(l.nextLate(1)))
 	l.pack(0, true)
 	h.catchUp()
 	h.check()
 
-	before := len(h.said())
+	h.removed.Store(true)
 	must.Get(writer.WriteString("lost\n"))
 	h.catchUp()
-	if reports := h.said()[before:]; len(reports) != 1 || !strings.Contains(reports[0], "still appends to it") {
+	if reports := h.said(); len(reports) != 1 || !strings.Contains(reports[0], "still appends to it") {
 		t.Errorf("after a lost line the source says: %q", reports)
 	}
 }

@@ -3,6 +3,7 @@
 package files
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -14,7 +15,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -26,6 +26,7 @@ import (
 	"github.com/askback/askback/connect/files/internal/follow"
 	"github.com/askback/askback/format"
 	"github.com/askback/askback/internal/connector/localrun"
+	"github.com/askback/askback/internal/connector/plaintext"
 	"github.com/askback/askback/internal/connector/source"
 	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/savepoint"
@@ -44,18 +45,15 @@ var (
 // A history is logs in real files, and the tasks of a source that follows them. The seed decides when
 // these run, are killed, stop and change their number. They log ahead: output counts with a snapshot.
 type history struct {
-	t       *testing.T
-	ctx     context.Context // it ends if the source hangs
-	random  *rand.Rand
-	root    string
-	source  *FollowSource[string]
-	logs    []*modelLog
-	busy    int  // of 100 steps of a writer, how many a step of the source follows
-	racing  bool // the source runs beside the writers instead
-	late    bool // lines may come late, as when a writer has gone on in a rotated file
-	copied  bool // a directory was replaced by its copy, so only content tells a rotated file
-	lossy   bool // files are deleted
-	banners bool // a generation may have been seen with no more than another one has too
+	t      *testing.T
+	ctx    context.Context // it ends if the source hangs
+	random *rand.Rand
+	root   string
+	source *FollowSource[string]
+	logs   []*modelLog
+	busy   int  // of 100 steps of a writer, how many a step of the source follows
+	racing bool // the source runs beside the writers instead
+	lossy  bool // files are deleted
 
 	inCluster bool // its tasks share nothing
 	rules     rules.Rules
@@ -64,7 +62,7 @@ type history struct {
 	tasks []*modelTask
 	out   []string
 
-	rotating atomic.Bool
+	removed atomic.Bool // some file has been deleted for good
 
 	mu      sync.Mutex
 	reports []string
@@ -104,9 +102,10 @@ func (h *history) report(text string) {
 	if isReport(text, follow.SaySole) && h.inCluster && len(h.tasks) > 1 {
 		return
 	}
-	if !isReport(text, follow.SayHole) || !h.rotating.Load() && !h.racing && len(h.tasks) == 1 || h.lossy { // the rotators of the model take longer than any grace
-		h.reports = append(h.reports, text)
+	if !h.removed.Load() {
+		h.t.Errorf("no file was deleted, and the source says: %s", text)
 	}
+	h.reports = append(h.reports, text)
 }
 
 func (h *history) said() []string {
@@ -258,7 +257,6 @@ func (h *history) replace(random *rand.Rand, dir string) {
 	next, away := filepath.Join(h.root, "next"), must.Get(os.MkdirTemp(h.root, "away"))
 	must.Do(h.t, os.Mkdir(next, 0o777))
 	if how := random.IntN(3); how == 0 || !h.lossy {
-		h.copied = true
 		must.Do(h.t, os.CopyFS(next, os.DirFS(dir)))
 		must.Do(h.t, fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, _ error) error {
 			return os.Chtimes(filepath.Join(next, name), time.Time{}, must.Get(d.Info()).ModTime())
@@ -323,10 +321,9 @@ func runHistory(t *testing.T, seed uint64) {
 		l := &modelLog{
 			history: h, random: random, name: []string{"api.log", "0.log", "db-2.log"}[i], dir: filepath.Join(h.root, "logs", fmt.Sprint("host", random.IntN(2))),
 			rotator: rotators[random.IntN(len(rotators))], packing: []string{"", "", ".gz", ".gz", ".gz", ".zst", ".xz", ".zip"}[random.IntN(8)],
-			banner: random.IntN(3) == 0, byHand: map[int]bool{},
+			banner: random.IntN(3) == 0,
 		}
-		h.late = h.late || l.banner && (h.lossy || strings.HasSuffix(l.rotator.name, "copytruncate")) // then the next one may be taken for it
-		if h.banners = h.banners || l.banner; h.lossy {
+		if h.lossy {
 			l.keep = random.IntN(4)
 		}
 		h.note("log", l.dir, l.name, l.rotator.name, l.packing, "keep", l.keep)
@@ -376,51 +373,54 @@ func (h *history) check() {
 			h.t.Errorf("the line %q was never written", line)
 		}
 	}
-	for _, text := range h.reports {
-		if !h.lossy && !isReport(text, follow.SayTruncated) && !(h.late && isReport(text, follow.SayLate, follow.SayOrder)) && !(h.banners && isReport(text, follow.SayDoubt)) &&
-			!(h.copied && isReport(text, follow.SayTaken, follow.SayDoubt)) {
-			h.t.Errorf("nothing was lost, and the source says: %s", text)
-		}
-	}
+	kept := h.keptLines()
 	for _, l := range h.logs {
-		h.checkLog(l, got[filepath.Join(filepath.Base(l.dir), l.name)])
+		name := filepath.Join(filepath.Base(l.dir), l.name)
+		h.checkLog(l, got[name], kept[name])
 	}
 }
 
-func (h *history) checkLog(l *modelLog, got []int) {
-	named := regexp.MustCompile(regexp.QuoteMeta(l.dir) + `/(\S+/)?` + follow.StemOf(l.name) + `[.-]`)
-	reported := func(from int, formats ...string) bool {
-		return slices.ContainsFunc(h.reports[from:], func(text string) bool {
-			return named.MatchString(text) && isReport(text, formats...)
-		})
+// keptLines returns the numbers of the lines that the files of each log still have.
+func (h *history) keptLines() map[string]map[int]bool {
+	kept := map[string]map[int]bool{}
+	for _, l := range h.logs {
+		numbers := map[int]bool{}
+		for _, file := range append(slices.Clone(l.rotated), l.name) {
+			text := must.Get(io.ReadAll(must.Get(plaintext.Decompress(bytes.NewReader(l.text(file))))))
+			for line := range strings.Lines(string(text)) {
+				var name string
+				var n int
+				if _, err := fmt.Sscan(line, &name, &n); err == nil {
+					numbers[n] = true
+				}
+			}
+		}
+		kept[filepath.Join(filepath.Base(l.dir), l.name)] = numbers
 	}
-	if !slices.IsSorted(got) && !(h.late && reported(0, follow.SayLate, follow.SayOrder, follow.SayDoubt)) {
+	return kept
+}
+
+// checkLog wants each line once. Only the end of a deleted file may be missing, and only a line that was written to a
+// rotated file may come late.
+func (h *history) checkLog(l *modelLog, got []int, kept map[int]bool) {
+	punctual := slices.DeleteFunc(slices.Clone(got), func(n int) bool { return l.lines[n].late })
+	if !slices.IsSorted(punctual) && !(l.banner && h.removed.Load()) { // a later file may pass for a deleted one
 		h.t.Errorf("%s is out of order: %v", l.name, got)
 	}
-	times, seen := make([]int, len(l.lines)), map[int]bool{}
+	times, cut := make([]int, len(l.lines)), map[int]bool{}
 	for _, n := range got {
 		times[n]++
-		seen[l.lines[n].generation] = true
 	}
-	gap := -1
 	for n, line := range l.lines {
-		if times[n] > 0 {
-			gap = -1
-		} else if gap < 0 {
-			gap = n
-		}
 		switch {
 		case times[n] > 1:
 			h.t.Errorf("line %d of %s has come %d times", n, l.name, times[n])
-		case times[n] == 1:
-			continue
-		case !h.lossy:
-			h.t.Errorf("line %d of %s is lost, and no file was deleted", n, l.name)
-		case l.byHand[line.generation] && !seen[line.generation]: // it has left no trace
-			continue
-		case !reported(l.lines[gap].reports, follow.SayUnproven, follow.SaySkipped, follow.SayGap, follow.SayHole, follow.SayMovedAway, follow.SayDoubt, ErrChanged.Error()):
-			h.t.Errorf("line %d of %s is lost without a report", n, l.name)
+		case times[n] == 0 && (kept[n] || !h.removed.Load()):
+			h.t.Errorf("line %d of %s is lost, and its file was not deleted", n, l.name)
+		case times[n] == 1 && cut[line.generation]:
+			h.t.Errorf("line %d of %s has come, and one before it in its file is lost", n, l.name)
 		default:
+			cut[line.generation] = times[n] == 0
 			continue
 		}
 		return
@@ -436,7 +436,7 @@ func TestKnownHistories(t *testing.T) {
 		2026317548, // a file is rotated before its turn, and the next one has its banner and its inode
 		2016819,    // a short file is taken for a log of its own, copied with its directory, and renumbered
 		77006223,   // a position has only a banner, and the log is truncated until that generation has expired
-		500006339,  // a second gap in a truncated file with a banner needs a report of its own
+		500006339,  // a truncated file with a banner has a second gap
 	} {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
@@ -445,7 +445,7 @@ func TestKnownHistories(t *testing.T) {
 	}
 }
 
-// Each line comes once and in order, or a report names its log.
+// Each line comes once and in order, unless its file is deleted. Only a deletion justifies a failure or a warning.
 func TestRotationHistories(t *testing.T) {
 	first, n := *firstHistory, *histories
 	if first == 0 {

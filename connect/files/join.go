@@ -22,7 +22,7 @@ import (
 // the end of a finished file, or after FollowSource.FlushAfter. Empty entries are left out.
 //
 // The state is in the step name+"-join". The step name fails for each piece of an entry above
-// MaxEntry, unless it declares Drop or DeadLetters[LogEntry]. docs/connect/logs.md has the details.
+// MaxEntry, unless it declares Drop or DeadLetters[LogEntry].
 func JoinLog(lines stream.Stream[LogLine], name string, options ...JoinOption) stream.Stream[LogEntry] {
 	rules := joinRules{logjoin.DefaultRules()}
 	for _, o := range options {
@@ -30,9 +30,9 @@ func JoinLog(lines stream.Stream[LogLine], name string, options ...JoinOption) s
 	}
 	// Isolate allows AssignTime behind the join.
 	groups := stream.KeyBy(lines.Isolate(), func(l LogLine) uint8 { return l.Route.Group })
-	take := func(j *logjoin.Joiner, c *stream.Context, l LogLine, out func(LogEntry)) error {
+	take := func(j *logjoin.Joiner, _ *stream.Context, l LogLine, out func(LogEntry)) error {
 		emit := func(e logjoin.Entry) { out(LogEntry(e)) }
-		return j.Take(c.Done(), logjoin.Entry(l.LogEntry), logjoin.Route(l.Route), emit)
+		return j.Take(logjoin.Entry(l.LogEntry), logjoin.Route(l.Route), emit)
 	}
 	end := func(j *logjoin.Joiner, _ *stream.Context, out func(LogEntry)) error {
 		return j.End(func(e logjoin.Entry) { out(LogEntry(e)) })

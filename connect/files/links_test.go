@@ -20,6 +20,8 @@ import (
 	"github.com/askback/askback/format"
 	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/stream"
+	"github.com/askback/askback/stream/streamtest"
 )
 
 // linkSite returns a site with the folder "in", and beside it a file that only the job's user should read.
@@ -207,5 +209,79 @@ func TestNoLinkDivertsAMove(t *testing.T) {
 		if !s.exists(c.moveTo + "/shop/a") {
 			t.Errorf("%v: without the link the file is not moved", c)
 		}
+	}
+}
+
+// Read, Lines and Follow follow a link out of its folder only if no other user can have made it.
+func TestLinksOutOfSharedFolders(t *testing.T) {
+	sources := map[string]func(pattern string, follow bool) stream.Source[string]{
+		"Read": func(pattern string, follow bool) stream.Source[string] {
+			s := Read(format.Text(), pattern)
+			if follow {
+				s.FollowLinks()
+			}
+			return s
+		},
+		"Follow": func(pattern string, follow bool) stream.Source[string] {
+			s := Follow(format.Text(), pattern)
+			if follow {
+				s.FollowLinks()
+			}
+			return s
+		},
+		"Lines": nil,
+	}
+	for name, c := range map[string]struct {
+		pattern, link, to, shared string
+		follow, refused           bool
+	}{
+		"a directory":          {"in", "in/a.log", "private/own.txt", "in", false, true},
+		"a glob":               {"in/*.log", "in/a.log", "private/own.txt", "in", false, true},
+		"a folder below":       {"in/**/*.log", "in/shop/a.log", "private/own.txt", "in/shop", false, true},
+		"FollowLinks":          {"in", "in/a.log", "private/own.txt", "in", true, false},
+		"a named path":         {"in/a.log", "in/a.log", "private/own.txt", "in", false, false},
+		"as on Kubernetes":     {"in/*.log", "in/a.log", "private/own.txt", "private", false, false},
+		"a link that stays in": {"in/*.log", "in/a.log", "in/data/own", "in", false, false},
+	} {
+		for kind, source := range sources {
+			t.Run(kind+", "+name, func(t *testing.T) {
+				s, h := linkSite(t), streamtest.New(t)
+				s.write(c.to, "secret\n")
+				s.link(c.link, s.path(c.to))
+				must.Do(t, errors.Join(os.Chmod(s.path("in"), 0o755), os.Chmod(s.path(c.shared), 0o777)))
+				var in stream.Stream[string]
+				if source != nil {
+					in = stream.From(h.Topology(), "in", source(s.path(c.pattern), c.follow))
+				} else {
+					lines := Lines(s.path(c.pattern))
+					if c.follow {
+						lines.FollowLinks()
+					}
+					text := func(l Line) string { return string(l.Text) }
+					in = stream.Map(stream.From(h.Topology(), "in", lines), "text", text)
+				}
+				s.h, s.out = h, streamtest.Out(h, "out", in)
+				err := s.run(func() bool { return len(s.out.Values()) > 0 })
+				refused := errors.Is(err, fsys.ErrOutside) && strings.Contains(err.Error(), "FollowLinks")
+				if refused != c.refused || (len(s.out.Values()) == 0) != c.refused {
+					t.Errorf("got %q, and the error %v", s.out.Values(), err)
+				}
+			})
+		}
+	}
+}
+
+// Whoever can write beside a log could give a link the name of a rotated file.
+func TestRotatedNameLeadsOut(t *testing.T) {
+	s := linkSite(t)
+	s.write("private/own.txt", "secret\n")
+	s.write("in/a.log", "1\n")
+	must.Do(t, os.Chmod(s.path("in"), 0o777))
+	s.h = streamtest.New(t)
+	s.out = streamtest.Out(s.h, "out", stream.From(s.h.Topology(), "in", Follow(format.Text(), s.path("in/a.log"))))
+	must.Do(t, s.run(func() bool { return len(s.out.Values()) > 0 }))
+	s.link("in/a.log.1", s.path("private/own.txt"))
+	if err := s.run(func() bool { return len(s.out.Values()) > 1 }); !errors.Is(err, fsys.ErrOutside) {
+		t.Errorf("got %q, and the error %v", s.out.Values(), err)
 	}
 }

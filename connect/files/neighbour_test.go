@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -23,6 +22,9 @@ func TestNeighbourHasTheSameBanner(t *testing.T) {
 	for _, olddir := range []string{"", "old/"} {
 		for _, lines := range []int{1, follow.Telling} {
 			for _, stops := range []bool{false, true} {
+				if stops && lines == follow.Telling { // so long a text is taken as proof that the log was renamed
+					continue
+				}
 				t.Run(fmt.Sprintf("olddir %q, banner of %d lines, stop %t", olddir, lines, stops), func(t *testing.T) {
 					t.Parallel()
 					deleteBesideNeighbour(t, olddir, []byte(strings.Repeat("banner\n", lines)), stops)
@@ -51,6 +53,7 @@ func deleteBesideNeighbour(t *testing.T, olddir string, banner []byte, stops boo
 		h.kill()
 		deleted.write()
 	}
+	h.removed.Store(true)
 	deleted.rm(deleted.name)
 	for range 3 {
 		neighbour.logrotate(olddir, neighbour.rename)
@@ -59,20 +62,5 @@ func deleteBesideNeighbour(t *testing.T, olddir string, banner []byte, stops boo
 	}
 	h.catchUp()
 
-	reported := func(format string) bool {
-		return slices.ContainsFunc(h.said(), func(text string) bool {
-			return strings.Contains(text, deleted.name) && isReport(text, format)
-		})
-	}
-	if stops && len(banner) >= follow.Telling { // so long a text may prove that the log was renamed
-		if !reported(follow.SayDoubt) {
-			t.Errorf("the source has no doubt: %q", h.said())
-		}
-		return
-	}
-	if stops && !reported(follow.SayUnproven) {
-		t.Errorf("lines of the deleted log are lost, and the source says %q", h.said())
-	}
-	h.reports = slices.DeleteFunc(h.reports, func(text string) bool { return isReport(text, follow.SayUnproven, follow.SayAlike) })
 	h.check()
 }

@@ -3,7 +3,6 @@ package files
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"errors"
 	"io"
 	"os"
@@ -36,7 +35,17 @@ type linesContext struct {
 
 func (c linesContext) Task() bolt.Task { return c.task }
 
-func TestLinesWarnsOfChanges(t *testing.T) {
+// awaitNextTime waits until a write would give a file a later time than it has.
+func awaitNextTime(t *testing.T, path string) {
+	for probe := t.TempDir(); ; {
+		now := must.Get(os.Stat(put(t, probe, "probe", "x")))
+		if now.ModTime().After(must.Get(os.Stat(path)).ModTime()) {
+			return
+		}
+	}
+}
+
+func TestLinesFailsForChanges(t *testing.T) {
 	const size = fsys.MaxSample + 1<<20
 	write := func(at int64) func(string) {
 		return func(path string) {
@@ -57,9 +66,8 @@ func TestLinesWarnsOfChanges(t *testing.T) {
 		dir := t.TempDir()
 		path := filepath.Join(dir, "a")
 		must.Do(t, os.WriteFile(path, []byte(strings.Repeat(strings.Repeat("x", 1023)+"\n", size/1024)), 0o666))
-		must.Do(t, os.Chtimes(path, time.Time{}, time.Unix(1000, 0)))
-		task := &warnedTask{Task: reading.TaskOf(context.Background())}
-		ctx, r := reading.WithTask(t.Context(), task), Lines(dir).New().(*lineReader)
+		awaitNextTime(t, path)
+		ctx, r := t.Context(), Lines(dir).New().(*lineReader)
 		must.Do(t, r.Open(linesContext{task: bolt.Task{Parallel: 2, Strategy: bolt.Strategy{InCluster: true}}}))
 		var err error
 		for n := 0; err == nil; n++ {
@@ -69,8 +77,8 @@ func TestLinesWarnsOfChanges(t *testing.T) {
 			err = r.Next(ctx, func(Line) {})
 		}
 		must.Do(t, r.Close())
-		if err != io.EOF || !strings.Contains(task.text, c.want) || c.want == "" && task.text != "" {
-			t.Errorf("%s: %v, with the warning %q, want %q", name, err, task.text, c.want)
+		if (err == io.EOF) != (c.want == "") || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%s: the error is %v, want %q", name, err, c.want)
 		}
 	}
 }
@@ -81,13 +89,13 @@ func TestLinesStatesItsNames(t *testing.T) {
 		early, late string // a file that is written between the starts of the tasks, or after both
 		tasks       int    // that go on from a savepoint; 0: there is none
 		exclude     string // of those
-		warns       bool
+		fails       bool
 	}{
 		"no change":                     {},
 		"a longer file":                 {early: "c"},
 		"a file after the start":        {late: "a"},
-		"other lists":                   {early: "a", warns: true},
-		"other lists, from a savepoint": {early: "a", tasks: 2, warns: true},
+		"other lists":                   {early: "a", fails: true},
+		"other lists, from a savepoint": {early: "a", tasks: 2, fails: true},
 		"equal lists, from a savepoint": {late: "a", tasks: 2},
 		"a new Exclude":                 {late: "a", tasks: 2, exclude: "b"},
 		"a rescale":                     {late: "a", tasks: 3, exclude: "b"},
@@ -95,10 +103,7 @@ func TestLinesStatesItsNames(t *testing.T) {
 		dir := t.TempDir()
 		put(t, dir, "b", "b\n")
 		put(t, dir, "c", "c\n")
-		var (
-			nimbus   facts.Comparison
-			warnings []string
-		)
+		var nimbus facts.Comparison
 		run := func(index, tasks int, source *Source[stream.Reader[Line]], from [][]byte) (left []byte) {
 			r := source.New().(*lineReader)
 			defer r.Close()
@@ -115,7 +120,7 @@ func TestLinesStatesItsNames(t *testing.T) {
 			if err != io.EOF || len(stated.All()) != 1 {
 				t.Fatalf("%s: %v, with the facts %v", name, err, stated.All())
 			}
-			warnings = append(warnings, nimbus.Add(who.Alias, stated.All())...)
+			nimbus.Add(who.Alias, stated.All())
 			return must.Get(r.Leave())
 		}
 		left := [][]byte{run(0, 2, Lines(dir), nil)}
@@ -127,43 +132,50 @@ func TestLinesStatesItsNames(t *testing.T) {
 			put(t, dir, c.late, "a\n")
 		}
 		if c.tasks > 0 {
-			nimbus, warnings = facts.Comparison{}, nil
+			nimbus = facts.Comparison{}
 		}
 		for i := range c.tasks {
 			run(i, c.tasks, Lines(dir).Exclude(cmp.Or(c.exclude, "none")), left)
 		}
-		if len(warnings) > 0 != c.warns {
-			t.Errorf("%s: the warnings are %q", name, warnings)
+		if (nimbus.Failure != "") != c.fails {
+			t.Errorf("%s: the failure is %q", name, nimbus.Failure)
 		}
 	}
 }
 
 // The list of a restored task has no times, and the task still notices an edit of a file that it has not begun.
-func TestRestoredLinesWarnsOfAnEdit(t *testing.T) {
+func TestRestoredLinesFailsForAnEdit(t *testing.T) {
 	const size = fsys.MaxSample + 1<<20
-	for _, edited := range []bool{false, true} {
+	for _, change := range []string{"none", "edited", "edited, with its time back", "copied"} {
 		dir := t.TempDir()
 		put(t, dir, "a", "1\n2\n")
 		text := bytes.Repeat([]byte(strings.Repeat("x", 1023)+"\n"), size/1024)
 		path := put(t, dir, "b", text)
-		must.Do(t, os.Chtimes(path, time.Time{}, time.Unix(1000, 0)))
+		listed := must.Get(fsys.StatFile(path))
+		awaitNextTime(t, path)
 		first := opened(t, lineByLine(dir), 0, 1)
 		must.Get(next(t, first))
 		at := first.Position(nil)
 		must.Do(t, first.Close())
-		if edited {
+		switch {
+		case change == "copied" && listed.Born != 0:
+			must.Do(t, os.Rename(put(t, dir, "copy", text), path))
+		case strings.HasPrefix(change, "edited"):
 			text[size/2] = 'y'
 			put(t, dir, "b", text)
 		}
-		task := &warnedTask{Task: reading.TaskOf(context.Background())}
-		ctx, r := reading.WithTask(t.Context(), task), Lines(dir).New().(*lineReader)
-		must.Do(t, errors.Join(r.Open(linesContext{}), r.Seek(at)))
-		for err := error(nil); err != io.EOF; {
-			must.Do(t, err)
-			err = r.Next(ctx, func(Line) {})
+		if strings.HasSuffix(change, "back") {
+			must.Do(t, os.Chtimes(path, time.Time{}, time.Unix(0, listed.Modified)))
 		}
-		if strings.Contains(task.text, "has a new time and the same length") != edited {
-			t.Errorf("edited %v: the warning is %q", edited, task.text)
+		r := Lines(dir).New().(*lineReader)
+		err := errors.Join(r.Open(linesContext{}), r.Seek(at))
+		for err == nil {
+			err = r.Next(t.Context(), func(Line) {})
+		}
+		must.Do(t, r.Close())
+		remedy := "touch -m -d " + time.Unix(0, listed.Modified).UTC().Format(time.RFC3339Nano)
+		if fails := change == "edited"; fails && !strings.Contains(err.Error(), remedy) || !fails && err != io.EOF {
+			t.Errorf("%s: the error is %v", change, err)
 		}
 	}
 }

@@ -4,10 +4,8 @@ package files
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -287,22 +285,8 @@ func TestOpenEntriesAreRescaled(t *testing.T) {
 	r.await(want...)
 }
 
-// splitWarnings collects the files of JoinLog's warnings.
-type splitWarnings struct{ book }
-
-func (w *splitWarnings) Write(entry []byte) (int, error) {
-	var e struct{ Msg, File string }
-	err := json.Unmarshal(entry, &e)
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if strings.Contains(e.Msg, "has split an entry") {
-		w.lines = append(w.lines, filepath.Base(e.File))
-	}
-	return len(entry), err
-}
-
 // A writer pauses until its entry has been flushed, and the job is restarted meanwhile.
-func TestSplitEntryIsReported(t *testing.T) {
+func TestLineAfterAFlushBeginsAnEntry(t *testing.T) {
 	r := newEndlessRun(t)
 	r.joins(PlainLog(), logjoin.MinFlush, 2, true)
 	logs := map[string][2]string{
@@ -321,15 +305,12 @@ func TestSplitEntryIsReported(t *testing.T) {
 		line := 2 + strings.Count(parts[0]+parts[1], "\n")
 		second = append(second, fmt.Sprint(name, " ", line, " ", rest))
 	}
-	warned := new(splitWarnings)
-	logger := askback.WithLogger(slog.New(slog.NewJSONHandler(warned, &slog.HandlerOptions{Level: slog.LevelWarn})))
-	r.start(logger)
+	r.start()
 	r.await(first...)
 	r.stop()
 	for name, parts := range logs {
 		r.add(name, parts[1]+"\n")
 	}
-	r.start(logger)
+	r.start()
 	r.await(second...)
-	expect(t, slices.Sorted(slices.Values(warned.read())), "blank.log", "go.log", "java.log", "python.log")
 }

@@ -65,3 +65,6 @@ func (s *ReadSource[T]) Since(t time.Time) *ReadSource[T] { s.set.Since = t; ret
 
 // SkipLost goes on, with a warning, without the unread records of a file that is gone or has changed.
 func (s *ReadSource[T]) SkipLost() *ReadSource[T] { s.set.SkipLost = true; return s }
+
+// FollowLinks is as Source.FollowLinks.
+func (s *ReadSource[T]) FollowLinks() *ReadSource[T] { s.set.FollowLinks = true; return s }

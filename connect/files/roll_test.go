@@ -322,27 +322,33 @@ func TestFunctionChangesBetweenPlans(t *testing.T) {
 	}
 }
 
-// A single file cannot end where the format changes, so the sink warns; and only then.
-func TestSingleWarnsOfAnotherFormat(t *testing.T) {
+// A single file cannot end where the format changes, so the sink fails; and only then.
+func TestSingleRefusesAnotherFormat(t *testing.T) {
 	own := files.Format(func(dst []byte, _ moved) []byte { return append(dst, "own"...) })
 	forms := map[string][]files.Option{"tabs": nil, "JSON": {files.JSON()}, "own": {own}}
 	for _, change := range [][2]string{{"tabs", "JSON"}, {"JSON", "own"}, {"own", "tabs"}, {"own", "own"}} {
 		t.Run(change[0]+" to "+change[1], func(t *testing.T) {
 			t.Parallel()
 			path, log := filepath.Join(t.TempDir(), "out"), t.TempDir()
-			var warned atomic.Bool
-			count := askback.OnEvent(func(e askback.Event) {
-				if strings.Contains(e.String(), "the file of files.Single was begun") {
-					warned.Store(true)
-				}
-			})
-			for i, form := range change {
+			resume := func(form string, limit int, options ...askback.Option) error {
 				sink := files.Sink[moved](path, append([]files.Option{files.Single()}, forms[form]...)...)
-				p := plan{sink: sink, tasks: 1, limit: 100 * (i + 1), last: i == 1}
-				must.Do(t, p.resume(t, log, p.limit, count))
+				return plan{sink: sink, tasks: 1, limit: limit, last: limit == 200}.resume(t, log, limit, options...)
 			}
-			if warned.Load() != (change[0] != change[1]) {
-				t.Errorf("warned: %v", warned.Load())
+			must.Do(t, resume(change[0], 100))
+			err := resume(change[1], 200)
+			if change[0] != change[1] {
+				if err == nil || !strings.Contains(err.Error(), "would get lines of both") {
+					t.Fatalf("the error is %v", err)
+				}
+				if change[0] == "tabs" {
+					err = resume(change[0], 200)
+				} else {
+					err = resume(change[1], 200, askback.WithWriteAgain("out"))
+				}
+			}
+			must.Do(t, err)
+			if lines := strings.Count(string(must.Get(os.ReadFile(path))), "\n"); lines != 200 {
+				t.Errorf("the file has %d lines", lines)
 			}
 		})
 	}

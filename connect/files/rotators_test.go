@@ -35,10 +35,12 @@ type modelLog struct {
 
 	lines      []modelLine
 	generation int
-	byHand     map[int]bool // generations that something else than the rotator has removed
 }
 
-type modelLine struct{ generation, reports int } // how many reports there were when it was written
+type modelLine struct {
+	generation int
+	late       bool // it was written to a rotated file
+}
 
 type rotator struct {
 	name   string
@@ -131,9 +133,7 @@ func (l *modelLog) shift(name func(n int) string) {
 
 func (l *modelLog) rotate() {
 	l.touch(l.name)
-	l.rotating.Store(true)
 	l.rotator.rotate(l)
-	l.rotating.Store(false)
 	if l.rotations++; l.keep > 0 {
 		l.expire(l.keep)
 	}
@@ -141,6 +141,7 @@ func (l *modelLog) rotate() {
 
 func (l *modelLog) expire(keep int) {
 	for len(l.rotated) > keep {
+		l.removed.Store(true)
 		l.rm(l.rotated[0])
 		l.rotated = l.rotated[1:]
 	}
@@ -157,10 +158,17 @@ func (l *modelLog) rename(to string) {
 // lateLines come from a writer that has not yet opened the new file.
 func (l *modelLog) lateLines() {
 	if l.random.IntN(4) == 0 && len(l.text(l.rotated[len(l.rotated)-1])) > 0 {
-		l.late, l.generation = true, l.generation-1
-		l.append(l.rotated[len(l.rotated)-1], l.next(1+l.random.IntN(3)))
-		l.generation++
+		l.append(l.rotated[len(l.rotated)-1], l.nextLate(1+l.random.IntN(3)))
 	}
+}
+
+// nextLate is next for the file that was rotated last.
+func (l *modelLog) nextLate(n int) []byte {
+	text := l.next(n)
+	for i := range n {
+		l.lines[len(l.lines)-1-i] = modelLine{l.generation - 1, true}
+	}
+	return text
 }
 
 func (l *modelLog) copyTruncate(to string) {
@@ -212,7 +220,7 @@ var zstdWriter = must.Get(zstd.NewWriter(nil))
 func (l *modelLog) next(n int) (text []byte) {
 	for range n {
 		text = fmt.Appendf(text, "%s %d %s\n", filepath.Join(filepath.Base(l.dir), l.name), len(l.lines), strings.Repeat("x", l.random.IntN(60)))
-		l.lines = append(l.lines, modelLine{l.generation, len(l.said())})
+		l.lines = append(l.lines, modelLine{generation: l.generation})
 	}
 	return text
 }
@@ -226,9 +234,7 @@ func (l *modelLog) write() {
 
 // drop notes that the live file, and perhaps all rotated ones, are about to be removed.
 func (l *modelLog) drop(all bool) {
-	for g := l.generation; g == l.generation || all && g >= l.generation-len(l.rotated); g-- {
-		l.byHand[g] = true
-	}
+	l.removed.Store(true)
 	if l.generation++; all {
 		l.rotated = nil
 	}

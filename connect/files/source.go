@@ -31,7 +31,7 @@ type Source[R any] struct {
 //
 // A pattern is a plain file; a directory, which means all regular files below it; or a glob in which ** stands for any
 // number of directories ("**/*.go"). A path that exists is taken as it is, whatever characters are in it. Hidden files
-// count; links to files are read, links to directories are followed only when a pattern names them.
+// count; links to files are read, links to directories are followed only when a pattern names them; see FollowLinks.
 //
 // The files are listed when the first task opens. They are read in the order of their names, each up to the length that it
 // had at that moment. With n tasks, task i reads every n-th file, beginning with the i-th. A file with several links is read
@@ -78,6 +78,11 @@ func (s *Source[R]) Exclude(pattern string) *Source[R] {
 	s.input.Exclude = append(s.input.Exclude, path.Clean(filepath.ToSlash(pattern)))
 	return s
 }
+
+// FollowLinks reads files also through symbolic links that lead out of a folder to which other users can write. Those
+// users can then have the job read any file that its own user may read. By default such a link fails the topology.
+// A path that a pattern spells is always followed.
+func (s *Source[R]) FollowLinks() *Source[R] { s.input.FollowLinks = true; return s }
 
 // Raw takes the bytes of files as they are: nothing is decompressed, recoded or refused, a byte order mark stays, and only a
 // line feed ends a line.

@@ -27,7 +27,7 @@ type WatchSource[T any] struct {
 // out empty and hidden files, and temporary names such as *.tmp and *.part. A file that is renamed within
 // the folder is not read again, and another file under a known name is read. A file that grows after it
 // was begun, or is gone before its end, fails the topology with ErrChanged. A link that leads out of the folder is
-// left alone, with a warning; see FollowLinks. docs/connect/watch.md has the limits.
+// left alone, with a warning; see FollowLinks. docs/connect/files.md has the limits.
 func Watch[T any](f format.Format[T], folder string) *WatchSource[T] {
 	set, untyped := watch.NewSource(recordsOf(source.FormatOf(f)), folder)
 	return &WatchSource[T]{(*connect.Source[T])(unsafe.Pointer(untyped)), set}

@@ -1,6 +1,7 @@
 package files
 
 import (
+	"errors"
 	"os"
 	"strings"
 	"testing"
@@ -20,6 +21,11 @@ func warningsOfListing(t *testing.T, f *watch.Folder, mine bool) string {
 	task := &warnedTask{Task: reading.TaskOf(t.Context())}
 	must.Get(f.List(reading.WithTask(t.Context(), task), connect.Known[watch.End]{Mine: func(string) bool { return mine }}))
 	return task.text
+}
+
+func errorOfListing(t *testing.T, f *watch.Folder, mine bool) error {
+	_, err := f.List(t.Context(), connect.Known[watch.End]{Mine: func(string) bool { return mine }})
+	return err
 }
 
 func TestWatchWaitsForTheWriter(t *testing.T) {
@@ -44,7 +50,7 @@ func TestWatchWaitsForTheWriter(t *testing.T) {
 	s.holds(".")
 }
 
-func TestWatchWarnsOfAWriterThatGoesOn(t *testing.T) {
+func TestWatchFailsForAWriterThatGoesOn(t *testing.T) {
 	s := &dropSite{T: t, dir: t.TempDir()}
 	f := must.Get(Watch(format.Text(), s.dir).Delete().set.NewInput(bolt.Task{})).(watch.TidiedFolder)
 	defer f.Close()
@@ -57,8 +63,9 @@ func TestWatchWarnsOfAWriterThatGoesOn(t *testing.T) {
 		t.Errorf("before it grows: %q", got)
 	}
 	must.Get(writer.WriteString("more"))
-	if got := warningsOfListing(t, f.Folder, true); !strings.Contains(got, "what follows byte 0 of "+seen.Path) || len(f.Taken) > 0 {
-		t.Errorf("the warning is %q, and %d files are held", got, len(f.Taken))
+	err := errorOfListing(t, f.Folder, true)
+	if !errors.Is(err, ErrChanged) || !strings.Contains(err.Error(), "what follows byte 0") || len(f.Taken) > 0 {
+		t.Errorf("the error is %v, and %d files are held", err, len(f.Taken))
 	}
 	f.Fence = fsys.Fence{}
 	if f.Hold(&watch.Sighting{Path: os.DevNull}); len(f.Taken) != 1 || f.Taken[0].File == nil {
@@ -66,22 +73,31 @@ func TestWatchWarnsOfAWriterThatGoesOn(t *testing.T) {
 	}
 }
 
-func TestWatchWarnsOfAFileThatLeavesUnread(t *testing.T) {
-	for _, mine := range []bool{true, false} { // another task may have read it, and taken it away
+// A file that has settled is delivered, also while it waits for room.
+func TestWatchFailsForAFileThatLeavesUnread(t *testing.T) {
+	for name, c := range map[string]struct {
+		change                  func(s *dropSite)
+		settle                  time.Duration
+		others, skipLost, fails bool
+	}{
+		"removed":        {change: func(s *dropSite) { s.remove("b") }, fails: true},
+		"replaced":       {change: func(s *dropSite) { s.deliver("b", "12") }, fails: true},
+		"renamed":        {change: func(s *dropSite) { s.rename("b", "c") }},
+		"grown":          {change: func(s *dropSite) { s.write("b", "12") }},
+		"not settled":    {change: func(s *dropSite) { s.remove("b") }, settle: time.Hour},
+		"another task's": {change: func(s *dropSite) { s.remove("b") }, others: true},
+		"SkipLost":       {change: func(s *dropSite) { s.remove("b") }, skipLost: true},
+	} {
 		s := &dropSite{T: t, dir: t.TempDir()}
-		f := must.Get(Watch(format.Text(), s.dir).Settle(time.Hour).set.NewInput(bolt.Task{})).(*watch.Folder)
-		for _, name := range []string{"gone", "replaced", "renamed", "grown", "x.tmp"} {
-			s.write(name, "1")
-		}
-		got := warningsOfListing(t, f, mine)
-		s.deliver("replaced", "12")
-		s.write("grown", "12")
-		s.rename("renamed", "other")
-		s.remove("gone")
-		s.remove("x.tmp")
-		got += warningsOfListing(t, f, mine) + warningsOfListing(t, f, mine)
-		if mine && (strings.Count(got, "is not read") != 2 || !strings.Contains(got, s.path("gone")) || !strings.Contains(got, s.path("replaced"))) || !mine && got != "" {
-			t.Errorf("its own: %t; the warnings are %q", mine, got)
+		source := Watch(format.Text(), s.dir).Settle(c.settle)
+		source.set.Waiting, source.set.SkipLost = 1, c.skipLost
+		f := must.Get(source.set.NewInput(bolt.Task{})).(*watch.Folder)
+		s.backdate("a", time.Hour)
+		s.write("b", "1")
+		must.Do(t, errorOfListing(t, f, !c.others))
+		c.change(s)
+		if err := errorOfListing(t, f, !c.others); errors.Is(err, ErrChanged) != c.fails || (err != nil) != c.fails {
+			t.Errorf("%s: the error is %v", name, err)
 		}
 	}
 }

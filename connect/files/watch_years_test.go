@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/askback/askback/connect/files/internal/fsys"
 	"github.com/askback/askback/format"
 	"github.com/askback/askback/format/parquet"
 	"github.com/askback/askback/internal/testkit/must"
@@ -42,6 +43,9 @@ func (s *dropSite) backdate(name string, age time.Duration) {
 
 func TestWatchBeyondItsLimit(t *testing.T) {
 	for _, tasks := range []int{1, 2} {
+		outside := t.TempDir() // a file that is older than all others is moved in from there
+		must.Do(t, os.WriteFile(filepath.Join(outside, "old"), []byte("old"), 0o666))
+		must.Do(t, os.Chtimes(filepath.Join(outside, "old"), time.Time{}, time.Now().Add(-300*time.Hour)))
 		s := newYears(t, tasks)
 		s.backdate("1/late", 200*time.Hour)
 		s.expect("1/late:1/late")
@@ -59,6 +63,22 @@ func TestWatchBeyondItsLimit(t *testing.T) {
 
 		s.deliver("0/06", "again")
 		s.expect("0/06:again")
+
+		s.h.Checkpoint()
+		s.h.Kill("in")
+		s.rename("1/01", "0/zz")
+		s.remove("2/02")
+		s.rename(filepath.Join("..", filepath.Base(outside), "old"), "2/02-old")
+		s.expect("2/02-old:old")
+
+		if must.Get(fsys.StatFile(s.dir)).Born == 0 {
+			continue
+		}
+		s.write("1/04", "in place")
+		s.fails("has changed after it was read")
+		s.deliver("1/04", "anew")
+		s.h.Restart()
+		s.expect("1/04:anew")
 	}
 }
 

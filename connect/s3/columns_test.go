@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -40,14 +39,16 @@ func shopOf(s sale) string {
 
 func dayOf(s sale) time.Time { return s.Day }
 
-// sell writes sales, and returns the number of warnings about columns.
-func sell(t *testing.T, sink stream.Sink[sale], sales ...sale) int32 {
+func sell(t *testing.T, sink stream.Sink[sale], sales ...sale) {
 	t.Helper()
-	var told atomic.Int32
+	must.Do(t, trySell(t, sink, sales...))
+}
+
+func trySell(t *testing.T, sink stream.Sink[sale], sales ...sale) error {
 	top := stream.New("job")
 	stream.To(stream.From(top, "in", stream.Slice(sales...)), "out", sink)
-	must.Get(askback.Run(t.Context(), top, counting("stays in Parquet files", &told)))
-	return told.Load()
+	_, err := askback.Run(t.Context(), top)
+	return err
 }
 
 // rowsOf returns the rows of a Parquet file by itself, as a text.
@@ -74,37 +75,49 @@ func rowsOf(t *testing.T, file []byte) string {
 func TestColumnsOfFolders(t *testing.T) {
 	seven := uint16(7)
 	for _, x := range []struct {
-		key      string
-		text     func(sale) string
-		sales    []sale
-		want     string
-		warnings int32
+		key   string
+		text  func(sale) string
+		sales []sale
+		want  string
 	}{
 		{"country", countryOf, []sale{{saleDay, 1, "a/b", nil, []string{"x"}}, {saleDay, 2, "a/b", &seven, nil}},
-			"map[id:1 shop:<nil>]map[id:2 shop:7]", 0},
-		{"country", countryOf, []sale{{Day: saleDay}}, "map[id:0 shop:<nil>]", 0},
-		{"shop", shopOf, []sale{{Day: saleDay, Shop: &seven}}, "map[country: id:0]", 0},
-		{"shop", shopOf, []sale{{Day: saleDay}}, "map[country: id:0]", 0},
-		{"Country", countryOf, []sale{{Day: saleDay, Country: "DE"}}, "map[country:DE id:0 shop:<nil>]", 0},
-		{"country", func(s sale) string { return strings.ToUpper(s.Country) },
-			[]sale{{Day: saleDay, Country: "DE"}, {Day: saleDay, Country: "de"}},
-			"map[country:DE id:0 shop:<nil>]map[country:de id:0 shop:<nil>]", 1},
+			"map[id:1 shop:<nil>]map[id:2 shop:7]"},
+		{"country", countryOf, []sale{{Day: saleDay}}, "map[id:0 shop:<nil>]"},
+		{"shop", shopOf, []sale{{Day: saleDay, Shop: &seven}}, "map[country: id:0]"},
+		{"shop", shopOf, []sale{{Day: saleDay}}, "map[country: id:0]"},
+		{"Country", countryOf, []sale{{Day: saleDay, Country: "DE"}}, "map[country:DE id:0 shop:<nil>]"},
 	} {
 		p, dir, as := inMemory(t), t.TempDir(), parquet.Format[sale]()
 		toS3 := s3.Write(p.config(), as, p.at("out"),
 			s3.FolderByTime("dt=2006-01-02", time.UTC, dayOf), s3.FolderBy(x.key, x.text))
-		warnings := sell(t, toS3, x.sales...)
-		if got := rowsOf(t, p.Get(t, p.bucket, p.published()[0])); got != x.want || warnings != x.warnings {
-			t.Errorf("%s has %s, with %d warnings; want %s", p.published()[0], got, warnings, x.want)
+		sell(t, toS3, x.sales...)
+		if got := rowsOf(t, p.Get(t, p.bucket, p.published()[0])); got != x.want {
+			t.Errorf("%s has %s; want %s", p.published()[0], got, x.want)
 		}
 		toFiles := files.Write(as, filepath.Join(dir, "part"), files.Roll(1<<20),
 			files.FolderByTime("dt=2006-01-02", time.UTC, dayOf), files.FolderBy(x.key, x.text))
-		warnings = sell(t, toFiles, x.sales...)
+		sell(t, toFiles, x.sales...)
 		path := must.Get(filepath.Glob(filepath.Join(dir, "*", "*", "*.parquet")))[0]
-		if got := rowsOf(t, must.Get(os.ReadFile(path))); got != x.want || warnings != x.warnings {
-			t.Errorf("%s has %s, with %d warnings; want %s", path, got, warnings, x.want)
+		if got := rowsOf(t, must.Get(os.ReadFile(path))); got != x.want {
+			t.Errorf("%s has %s; want %s", path, got, x.want)
 		}
 	}
+}
+
+// Query engines would take the folder's value for the column's.
+func TestColumnDiffersFromItsFolder(t *testing.T) {
+	p, as := inMemory(t), parquet.Format[sale]()
+	upper := func(s sale) string { return strings.ToUpper(s.Country) }
+	for _, sink := range []stream.Sink[sale]{
+		s3.Write(p.config(), as, p.at("out"), s3.FolderBy("country", upper)),
+		files.Write(as, filepath.Join(t.TempDir(), "part"), files.FolderBy("country", upper)),
+	} {
+		err := trySell(t, sink, sale{Day: saleDay, Country: "de"})
+		if err == nil || !strings.Contains(err.Error(), "give the folders of FolderBy another name") {
+			t.Errorf("the error is %v", err)
+		}
+	}
+	sell(t, s3.Write(p.config(), as, p.at("out"), s3.FolderBy("region", upper), s3.TakeOver()), sale{Day: saleDay})
 }
 
 // The readers of a table that release 0.3 has begun may count on the column.
@@ -113,9 +126,9 @@ func TestReleasedTableKeepsItsColumns(t *testing.T) {
 	sink := s3.Write(p.config(), parquet.Format[sale](), p.at("out"), s3.FolderBy("country", countryOf), s3.TakeOver())
 	sell(t, sink, sale{Day: saleDay, Country: "DE"})
 	p.asReleased()
-	warnings := sell(t, sink, sale{Day: saleDay, Country: "FR"})
-	if got := rowsOf(t, p.Get(t, p.bucket, p.published()[1])); !strings.Contains(got, "country:FR") || warnings > 0 {
-		t.Errorf("got %s, with %d warnings", got, warnings)
+	sell(t, sink, sale{Day: saleDay, Country: "FR"})
+	if got := rowsOf(t, p.Get(t, p.bucket, p.published()[1])); !strings.Contains(got, "country:FR") {
+		t.Errorf("got %s", got)
 	}
 }
 

@@ -15,7 +15,6 @@ import (
 	"github.com/askback/askback/internal/connector/listing"
 	"github.com/askback/askback/internal/connector/scan"
 	"github.com/askback/askback/internal/connector/source"
-	"github.com/askback/askback/internal/connector/source/reading"
 )
 
 // A listed is the evidence in a position. The name of a partition has the rest: the key, a space and the ETag.
@@ -83,7 +82,7 @@ func (in *input) List(ctx context.Context, known connect.Known[position]) (conne
 // look has the lister take a round, if one is due.
 func (in *input) look(ctx context.Context, known connect.Known[position]) (listing.Round, error) {
 	r := listing.Round{Notes: source.NotesOf(ctx), Known: make(map[listing.ID]bool, len(known.Positions))}
-	r.Mine, r.Warn = known.Mine, reading.TaskOf(ctx).Warn
+	r.Mine = known.Mine
 	r.Store = func(ctx context.Context, after, last string) iter.Seq2[[]listing.Object, error] {
 		return in.pages(ctx, r, after, last)
 	}
@@ -98,7 +97,7 @@ func (in *input) look(ctx context.Context, known connect.Known[position]) (listi
 		return r, outage(err)
 	}
 	in.listedAt = began
-	in.skipped.Tell(r, in.bucket.Address, "a name in its key begins with a dot or an underscore: "+
+	in.skipped.Tell(ctx, in.bucket.Address, "a name in its key begins with a dot or an underscore: "+
 		`to read it, give Match a pattern that begins so too, such as "_*", beside "*"; or else Exclude it`)
 	if known.First && !in.some && !in.watch {
 		return r, bolt.Permanent(fmt.Errorf("%s has no object to read: check the prefix, Match, Exclude and Since; "+
@@ -180,13 +179,8 @@ func (in *input) admit(r listing.Round, known connect.Known[position]) (l connec
 	}
 	in.forgetMissing(known, there)
 	full := len(known.Positions)+len(fresh) > in.most
-	for _, o := range in.lister.Fold(r, full, func(o *listing.Object) bool {
-		if !r.Known[o.ID] {
-			return isOthers(o)
-		}
-		name := nameOf(o.ID)
-		return known.Ended[name] && known.Positions[name].File != nil // see retry
-	}) {
+	fate := func(o *listing.Object) listing.Fate { return in.fate(known, o) }
+	for _, o := range in.lister.Fold(r, full, fate) {
 		in.forget(known, nameOf(o.ID))
 	}
 	room := in.room(r, known)
@@ -199,6 +193,23 @@ func (in *input) admit(r listing.Round, known connect.Known[position]) (l connec
 	added, err := in.newPartitions(r, known, fresh[:min(room, len(fresh))])
 	l.Partitions = append(l.Partitions, added...)
 	return l, outage(err)
+}
+
+// fate returns what has become of an object that is not folded.
+func (in *input) fate(known connect.Known[position], o *listing.Object) listing.Fate {
+	name := nameOf(o.ID)
+	file := known.Positions[name].File // nil also after retry
+	switch {
+	case !known.Mine(o.Key):
+		return listing.Others
+	case file == nil && in.lister.ReadBefore(o, o.Key):
+		return listing.Read
+	case file == nil || !known.Ended[name]:
+		return listing.Pending
+	case file.Done || file.Modified == 0:
+		return listing.Read
+	}
+	return listing.GivenUp
 }
 
 // retry forgets an object that has ended before its last record, if it has been uploaded again with the same ETag. The
@@ -285,6 +296,7 @@ func (in *input) newPartitions(r listing.Round, known connect.Known[position], o
 	for name := range known.Positions {
 		keys[idOf(name).Key] = true
 	}
+	read := readVersions(known)
 	for _, o := range objects {
 		if err := in.loop.check(r.Notes.Untimed(), o.Key); err != nil {
 			return nil, err
@@ -293,6 +305,9 @@ func (in *input) newPartitions(r listing.Round, known connect.Known[position], o
 			return nil, bolt.Permanent(fmt.Errorf("%s was replaced while the source was listing its input, and both "+
 				"versions would be read: leave it out with Exclude, or accept that with SkipLost",
 				in.bucket.Address(o.Key)))
+		}
+		if err := in.checkVersion(r.Notes.Untimed(), o, read); err != nil {
+			return nil, err
 		}
 		start := position{File: &listed{Size: o.Size, Modified: o.Time / int64(time.Second)}}
 		all = append(all, connect.Partition[position]{Name: nameOf(o.ID), End: o.Size, Start: start, Group: o.Key})

@@ -31,9 +31,10 @@ type shelved struct {
 	key, text string
 	at        time.Time
 	refusal   string // the code with which a GET fails
+	kmsKey    string // not "": it is under SSE-KMS
 }
 
-func (o *shelved) etag() string { return fmt.Sprintf(`"%x"`, md5.Sum([]byte(o.text))) }
+func (o *shelved) etag() string { return fmt.Sprintf(`"%x"`, md5.Sum([]byte(o.kmsKey+o.text))) }
 
 func newShelf(t testing.TB) *shelf {
 	s := new(shelf)
@@ -83,6 +84,9 @@ func (s *shelf) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s3test.Fail(w, http.StatusForbidden, s.objects[i].refusal)
 	default:
 		w.Header().Set("ETag", s.objects[i].etag())
+		if s.objects[i].kmsKey != "" {
+			w.Header().Set("X-Amz-Server-Side-Encryption", "aws:kms")
+		}
 		http.ServeContent(w, r, "", s.objects[i].at, strings.NewReader(s.objects[i].text))
 	}
 }

@@ -32,6 +32,7 @@ type sourceOptions struct {
 	match, exclude   []string
 	since            time.Time
 	skipLost, remove bool
+	rereadChanged    bool
 	moveTo           *string
 	atOnce           int
 	watch            bool
@@ -54,7 +55,7 @@ func Read[T any](c Config, f format.Format[T], prefix string) *Source[T] {
 
 // Watch is Read for a folder to which objects are added, under any keys. It never ends. Of the objects that one
 // listing finds it reads the oldest first. An object that gets other content after it was read is read again, whole.
-// Of one that is replaced before the source has begun it, only the new content is read.
+// Of one that is replaced before the source has begun it, only the new content is read. See RereadChanged.
 func Watch[T any](c Config, f format.Format[T], prefix string) *Source[T] {
 	s := Read(c, f, prefix)
 	s.set.watch = true
@@ -112,6 +113,10 @@ func (s *Source[T]) Enrich(f func(v *T, at Origin)) *Source[T] {
 // SkipLost goes on, with a warning, without the unread records of an object that is gone or replaced.
 func (s *Source[T]) SkipLost() *Source[T] { s.set.skipLost = true; return s }
 
+// RereadChanged has Watch read an object again, whole, also if it has the size that it had and its new ETag does not
+// prove a new content, as under SSE-KMS or after a multipart upload. By default the topology fails then.
+func (s *Source[T]) RereadChanged() *Source[T] { s.set.rereadChanged = true; return s }
+
 // Delete has Watch remove each object that it has read to its end, once no restart needs it.
 func (s *Source[T]) Delete() *Source[T] { s.set.remove = true; return s }
 
@@ -150,6 +155,7 @@ func (s *sourceOptions) open(task bolt.Task) (connect.Input[source.InPlace, posi
 	in.loop = newLoopGuard(b, in.folder, cmp.Or(task.Job, task.Topology))
 	in.lister = listing.New(listing.Config{
 		Task: task.Alias.Index, Tasks: task.Parallel, Most: s.most, Folder: in.folder, Tidy: s.tidies(), Once: !s.watch,
+		ByKey: true, SkipLate: s.skipLost || !in.refusesRisks,
 		Choice:  fmt.Sprint(s.address, s.match),
 		Address: b.Address, Renew: "upload it again",
 	})

@@ -12,6 +12,7 @@ import (
 	"github.com/askback/askback/connect"
 	"github.com/askback/askback/internal/connector/bucket"
 	"github.com/askback/askback/internal/connector/listing"
+	"github.com/askback/askback/internal/connector/source/reading"
 )
 
 const (
@@ -97,7 +98,7 @@ func (t *tidyInput) List(ctx context.Context, known connect.Known[position]) (co
 	}
 	if !t.tidiedAt.Equal(t.listedAt) {
 		t.tidiedAt = t.listedAt
-		t.takeAway(r, known, read)
+		t.takeAway(ctx, r, known, read)
 	}
 	return t.admit(r, known)
 }
@@ -112,7 +113,7 @@ func (t *tidyInput) isReleased(name string, at position) bool {
 }
 
 // takeAway takes the objects of some partitions away. A failure holds nothing back, and is tried again.
-func (t *tidyInput) takeAway(r listing.Round, known connect.Known[position], names []string) {
+func (t *tidyInput) takeAway(ctx context.Context, r listing.Round, known connect.Known[position], names []string) {
 	errs := make([]error, len(names))
 	var next atomic.Int64
 	var workers sync.WaitGroup
@@ -135,7 +136,7 @@ func (t *tidyInput) takeAway(r listing.Round, known connect.Known[position], nam
 		}
 	}
 	if failed != nil && !t.cannotTidy && !errors.Is(failed, context.Canceled) {
-		r.Warn("the source cannot take away a file that it has read, will retry", failed)
+		reading.TaskOf(ctx).Warn("the source cannot take away a file that it has read, will retry", failed)
 	}
 	t.cannotTidy = failed != nil
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/askback/askback/internal/connector/bucket"
 	"github.com/askback/askback/internal/connector/parts"
+	"github.com/askback/askback/internal/stored/rules"
 )
 
 // upload makes the object of each folder, unless it is there. Up to atOnce of them are on their way while the next one
@@ -82,7 +83,11 @@ func (m *objectMaker) fill(file *os.File, folder string, staged func() io.Reader
 		if !m.lean {
 			folder = ""
 		}
-		return parts.PackIn(m.of.framer.Packer, folder, file, staged, m.of.warnOnce)
+		var levels []parts.Level
+		if rules.Rules(m.of.task.Rules).RefusesRisks() {
+			levels = m.of.levels
+		}
+		return parts.PackIn(m.of.framer.Packer, folder, file, staged, levels)
 	}
 	if m.buffer == nil {
 		m.buffer = bufio.NewWriterSize(nil, 256<<10)

@@ -3,6 +3,7 @@ package s3_test
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -39,6 +40,13 @@ func (d *diary) option() askback.Option {
 		defer d.mu.Unlock()
 		d.lines = append(d.lines, e.String())
 	})
+}
+
+func (d *diary) Write(line []byte) (int, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.lines = append(d.lines, string(line))
+	return len(line), nil
 }
 
 func (d *diary) String() string {
@@ -171,26 +179,26 @@ func TestUnreadableObject(t *testing.T) {
 	}
 }
 
-func TestSkippedNamesAreReported(t *testing.T) {
+func TestSkippedNamesAreLogged(t *testing.T) {
 	s := newShelf(t)
 	for _, name := range []string{"a.json", "_p7Z.json", "_SUCCESS", ".a.json.crc", "_temporary/0/b.json"} {
 		s.put("in/"+name, name)
 	}
 	read := func() *s3.Source[string] { return s3.Read(s.Config, format.Text(), "s3://b/in") }
 	for _, c := range []struct {
-		from          *s3.Source[string]
-		want, warning string
+		from        *s3.Source[string]
+		want, entry string
 	}{
-		{read(), "[a.json]", "s3://b/in/_p7Z.json is not read"},
+		{read(), "[a.json]", "name=s3://b/in/_p7Z.json names=1"},
 		{read().Match("*.json").Match("_*.json"), "[_p7Z.json a.json]", ""},
 		{read().Exclude("_p7Z.json"), "[a.json]", ""},
 	} {
-		var events diary
-		r, got := collect(t, c.from, events.option())
+		var log diary
+		r, got := collect(t, c.from, askback.WithLogger(slog.New(slog.NewTextHandler(&log, nil))))
 		<-r.ended
-		said := events.String()
-		if fmt.Sprint(got()) != c.want || !strings.Contains(said, c.warning) || (said == "") != (c.warning == "") ||
-			strings.Contains(said, "more)") {
+		said := log.String()
+		if fmt.Sprint(got()) != c.want || !strings.Contains(said, c.entry) ||
+			strings.Contains(said, "a name is skipped") != (c.entry != "") {
 			t.Errorf("got %v, want %s; %v, %s", got(), c.want, r.err, said)
 		}
 	}
@@ -342,4 +350,41 @@ func TestDeadLetterIsUploadedAgain(t *testing.T) {
 	s.put("in/b", "b")
 	h.Advance(time.Second)
 	expect("a", "b")
+}
+
+// An object is written again after it was read, while the task knows it by name or has folded it.
+func TestObjectGetsAnotherETag(t *testing.T) {
+	for name, c := range map[string]struct {
+		next          shelved
+		reread, fails bool
+	}{
+		"another content":        {next: shelved{text: "b"}},
+		"another size under KMS": {next: shelved{text: "bb", kmsKey: "2"}},
+		"the same under KMS":     {next: shelved{text: "a", kmsKey: "2"}, fails: true},
+		"RereadChanged":          {next: shelved{text: "a", kmsKey: "2"}, reread: true},
+	} {
+		for _, others := range []int{0, 6} {
+			s, h := newShelf(t), streamtest.New(t)
+			for i := range others + 1 {
+				s.add(shelved{key: fmt.Sprint("in/", i), text: "a", at: time.Now().Add(-2 * time.Hour)})
+			}
+			from := s3.Watch(s.Config, format.Text(), "s3://b/in").Every(time.Nanosecond).Holding(4)
+			if c.reread {
+				from.RereadChanged()
+			}
+			got := streamtest.Out(h, "out", stream.From(h.Topology(), "in", from))
+			for len(got.Values()) <= others {
+				h.Advance(time.Second)
+			}
+			c.next.key = "in/0"
+			s.add(c.next)
+			var err error
+			for err == nil && len(got.Values()) == others+1 {
+				err = h.TryAdvance(time.Second)
+			}
+			if (err != nil) != c.fails || c.fails && !strings.Contains(err.Error(), "RereadChanged") {
+				t.Errorf("%s, beside %d objects: the error is %v", name, others, err)
+			}
+		}
+	}
 }

@@ -23,6 +23,16 @@ func (b *Bucket) Head(ctx context.Context, key string) (o Object, err error) {
 	return o, err
 }
 
+// HasOpaqueETag reports whether an object is under SSE-KMS, which gives each upload of one content another ETag.
+func (b *Bucket) HasOpaqueETag(ctx context.Context, key string) (opaque bool, err error) {
+	err = b.Do(ctx, "look at", key, func(c *s3.Client) error {
+		out, err := c.HeadObject(ctx, &s3.HeadObjectInput{Bucket: &b.Name, Key: &key})
+		opaque = err == nil && strings.HasPrefix(string(out.ServerSideEncryption), "aws:kms")
+		return err
+	})
+	return opaque, err
+}
+
 // Copy has the store copy an object of up to 5 GiB from a bucket. The error for another ETag is Changed.
 func (b *Bucket) Copy(ctx context.Context, key string, from *Bucket, o Object) error {
 	names := strings.Split(from.Name+"/"+o.Key, "/")

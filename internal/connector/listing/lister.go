@@ -24,6 +24,10 @@ type Config struct {
 	Tidy bool
 	// Once says that the source ends, so it looks for no further objects.
 	Once bool
+	// ByKey says that the key of an object decides which task reads it.
+	ByKey bool
+	// SkipLate goes on without the objects that have appeared behind the cursors of release 0.4.
+	SkipLate bool
 	// Address returns what messages call a key.
 	Address func(key string) string
 	// Renew tells the user how to give an object a new time, such as "touch it".
@@ -35,18 +39,16 @@ type Lister struct {
 	Config
 	now func() time.Time
 
-	spans     []*span // in the order of their keys; nil before the first round
-	large     bool    // it folds
-	unordered bool    // the store does not list in the order of the keys
-	choice    string  // the Choice under which the spans that are not seen yet were listed
-	horizon   stamp   // see backlog.go
-	turns     float64 // how many closed pages may be listed now
-	inherited []*note // see rescale.go
-	adopting  bool    // likewise
-	lastCheck lastCheck
-	note      string // "" if it has to be encoded again
-	vanished  vanished
-	reports   reports
+	spans      []*span // in the order of their keys; nil before the first round
+	large      bool    // it folds
+	unordered  bool    // the store does not list in the order of the keys
+	horizon    stamp   // see backlog.go
+	turns      float64 // how many closed pages may be listed now
+	arrivals   int     // how often a span has had news
+	inherited  []*note // see cursors.go
+	note       string  // "" if it has to be encoded again
+	ledger     ledger
+	restoredAt int64
 }
 
 // New returns a lister that has not listed yet.
@@ -61,19 +63,17 @@ type Round struct {
 	Notes *source.Notes
 	// Known has the objects that are partitions of the task.
 	Known map[ID]bool
-	// Mine reports whether this task, of all, warns about a key.
+	// Mine reports whether a key is this task's. Without Config.ByKey that only decides which task logs it.
 	Mine func(key string) bool
-	Warn func(what string, cause error)
 }
 
 // List lists the spans that are due. After an error, the next call goes on with those that are left.
 func (l *Lister) List(ctx context.Context, r Round) error {
 	if l.spans == nil {
-		if err := l.restore(r); err != nil {
+		if err := l.restore(ctx, r); err != nil {
 			return err
 		}
 	}
-	defer l.reports.tell(l, r)
 	l.note = ""
 	began := l.now().UnixNano()
 	l.plan()
@@ -84,9 +84,11 @@ func (l *Lister) List(ctx context.Context, r Round) error {
 	if err != nil {
 		return err
 	}
-	l.endAdoption()
 	l.spans = joinSmall(l.spans)
-	return l.checkInherited(ctx, r)
+	if l.large && !l.Once {
+		l.sweepDaily()
+	}
+	return nil
 }
 
 var errUnordered = errors.New("the store does not list in the order of the keys")
@@ -147,7 +149,7 @@ func (l *Lister) listRun(ctx context.Context, r Round, i int) (int, error) {
 			s.last = objects[len(objects)-1].Key
 			l.spans = slices.Insert(l.spans, i+1, rest)
 		}
-		found := l.take(r, l.after(i), s, objects, began)
+		found := l.take(r, s, objects, began)
 		l.spans = slices.Replace(l.spans, i, i+1, found...)
 		i += len(found)
 		l.boundBacklog(r.Known)
@@ -257,22 +259,21 @@ func find(spans []*span, key string) int {
 	return i
 }
 
-// keepNames is how long an object stays known by name, if there is room. An upload appears under the time at which it
-// began, so the cursor stays well behind the present where it can.
+// keepNames is how long an object stays known by name, if there is room. Its content is compared in that time.
 const keepNames = time.Hour
 
-// Fold ends a round: it moves the cursors over objects that are done, and sets the task's note. Full reports that the
+// Fold ends a round: it folds the objects whose fate is settled, and sets the task's note. Full reports that the
 // task has no room for a new object; before that, nothing is folded. The caller leaves the folded objects out of this
 // listing, so that a snapshot has either them or the note.
-func (l *Lister) Fold(r Round, full bool, done func(*Object) bool) (folded []*Object) {
+func (l *Lister) Fold(r Round, full bool, fate func(*Object) Fate) (folded []*Object) {
 	l.large = l.large || !l.Tidy && (full || l.horizon.isSet())
 	if !l.large {
 		return nil
 	}
 	if !l.Tidy {
-		folded = l.foldDone(done)
+		folded = l.foldDone(fate)
 	}
-	l.dropInherited(r.Notes)
+	r.Notes.Inherited = l.keepInherited()
 	if l.note == "" || len(folded) > 0 {
 		l.note = l.encode()
 	}
@@ -280,26 +281,32 @@ func (l *Lister) Fold(r Round, full bool, done func(*Object) bool) (folded []*Ob
 	return folded
 }
 
-func (l *Lister) foldDone(done func(*Object) bool) (folded []*Object) {
+func (l *Lister) foldDone(fate func(*Object) Fate) (folded []*Object) {
 	ready := make([]int, len(l.spans)) // how many at the front of each span are done
 	var times []int64
 	for i, s := range l.spans {
-		for ready[i] < len(s.ahead) && s.precedesLeftOut(s.ahead[ready[i]]) && done(s.ahead[ready[i]]) {
-			times = append(times, s.ahead[ready[i]].Time)
+		for _, o := range s.ahead {
+			if !s.precedesLeftOut(o) || fate(o) == Pending {
+				break
+			}
+			times = append(times, o.Time)
 			ready[i]++
 		}
 	}
 	until := l.foldsUntil(times)
 	for i, s := range l.spans {
 		n := 0
-		for n < ready[i] && s.ahead[n].Time <= max(until, s.cursor.time) {
-			s.fold(s.ahead[n])
+		for n < ready[i] && s.ahead[n].Time <= until {
+			o := s.ahead[n]
+			s.cursor = later(s.cursor, o.stamp())
+			if !l.Once {
+				l.ledger.add(o, fate(o))
+			}
 			n++
 		}
 		if n == 0 {
 			continue
 		}
-		slices.Sort(s.prints)
 		folded = append(folded, s.ahead[:n]...)
 		s.ahead = append([]*Object(nil), s.ahead[n:]...)
 	}

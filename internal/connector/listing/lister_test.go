@@ -1,6 +1,7 @@
 package listing
 
 import (
+	"encoding/binary"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -9,7 +10,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/askback/askback/internal/base/delta"
 	"github.com/askback/askback/internal/connector/source"
+	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/nightly"
 )
 
@@ -24,7 +28,7 @@ var layouts = map[string]func(*rand.Rand, time.Time) string{
 }
 
 // Objects arrive, also in bursts and under old times, and expire. The store fails, and tasks restart and rescale. Each
-// object is read once; only one with an old time may be reported instead.
+// object is read once.
 func TestHistories(t *testing.T) {
 	for seed := range nightly.Seeds[uint64](32, 3000) {
 		name := slices.Sorted(maps.Keys(layouts))[seed%4]
@@ -33,7 +37,8 @@ func TestHistories(t *testing.T) {
 			w := newWorld(t, 1+r.IntN(3))
 			w.fails = func() bool { return r.IntN(200) == 0 }
 			w.hasBirths = seed%16 >= 8
-			backdates, backdated := seed%8 >= 4, map[string]bool{}
+			w.restart()
+			backdates := seed%8 >= 4
 			for range 120 {
 				switch r.IntN(30) {
 				case 0:
@@ -47,13 +52,12 @@ func TestHistories(t *testing.T) {
 				case 3:
 					expired := w.now.Add(-30 * time.Hour).UnixNano()
 					maps.DeleteFunc(w.objects, func(_ string, o Object) bool {
-						return o.Time < expired && w.read[o.ID] > 0 && !backdates
+						return o.Time < expired && w.read[o.ID] > 0
 					})
 				case 4, 5:
 					if age := time.Duration(r.IntN(48*60)) * time.Minute; backdates {
 						key := layouts[name](r, w.now.Add(-age))
 						w.put(key, age)
-						backdated["missed "+key] = true
 					}
 				}
 				for range r.IntN(6) {
@@ -63,19 +67,13 @@ func TestHistories(t *testing.T) {
 			}
 			w.fails = func() bool { return false }
 			w.settle()
-			if !backdates {
-				w.wantExact()
-			}
-			for _, wrong := range w.wrong() {
-				if !backdated[wrong] || len(w.warnings) == 0 {
-					t.Fatalf("%s; warnings %q", wrong, w.warnings)
-				}
-			}
+			w.wantExact()
 		})
 	}
 }
 
-// A new object costs the same with ten times the history, and is found in the next round.
+// A new object costs the same requests, and the same bytes in a snapshot's delta, with ten times the history. It is
+// found in the next round.
 func TestCostFollowsWhatIsNew(t *testing.T) {
 	cost := func(old int) (requests, state int) {
 		w := newWorld(t, 1)
@@ -85,10 +83,14 @@ func TestCostFollowsWhatIsNew(t *testing.T) {
 		w.requests = 0
 		for i := range 80 {
 			w.put(fmt.Sprint("ab"[i%2:][:1], w.now.Format("/2006/01/02/15-04-05")), 0)
+			was := w.tasks[0].notes.Own
 			w.round(10 * time.Second)
 			w.wantExact()
+			if i > 0 {
+				state += len(delta.Append(nil, []byte(was), []byte(w.tasks[0].notes.Own)))
+			}
 		}
-		return w.requests, len(w.tasks[0].notes.Own)
+		return w.requests, state
 	}
 	fewRequests, fewState := cost(500)
 	requests, state := cost(5000)
@@ -132,114 +134,121 @@ func TestBacklogIsBoundedAndReadOldestFirst(t *testing.T) {
 	w.wantExact()
 }
 
-func TestArrivalsBehindTheCursor(t *testing.T) {
-	const old = 400 * time.Hour
-	late := func(w *world, n int) {
-		for i := range n {
-			w.put(fmt.Sprint("2025/12/20/05-", i), old)
-		}
-	}
-	for name, test := range map[string]func(*world){
-		"many are read while it runs, also if others expire": func(w *world) {
-			late(w, 100)
-			delete(w.objects, "2025/12/20/06")
-			w.settle()
-			w.wantExact()
-		},
-		"one is read after a stop": func(w *world) {
-			late(w, 1)
-			w.restart()
-			w.settle()
-			w.wantExact()
-		},
-		"many are reported after a stop, and the remedy works": func(w *world) {
-			late(w, 100)
-			w.restart()
-			w.settle()
-			w.wantWarning("were not there before the restart")
-			for _, wrong := range w.wrong() {
-				w.put(strings.TrimPrefix(wrong, "missed "), 0)
-			}
-			w.settle()
-			w.wantWarning("was read before, or was reported")
-			w.wantExact()
-		},
-		"one is reported after a rescale": func(w *world) {
-			late(w, 1)
-			w.rescale(2)
-			w.settle()
-			w.wantWarning("1 or more were not there")
-		},
-		"an old key is written again": func(w *world) {
-			w.put("2025/12/20/06", 0)
-			w.settle()
-			w.wantWarning("2025/12/20/06 was read before")
-			w.wantExact()
-		},
-		"a wider choice is reported": func(w *world) {
-			late(w, 1)
-			maps.DeleteFunc(w.objects, func(key string, _ Object) bool { return len(key) == len("2025/12/20/06") })
-			w.config.Choice = "another"
-			w.restart()
-			w.round(time.Second)
-			if len(w.wrong()) > 0 {
-				w.wantWarning("were not selected")
-			}
-		},
-	} {
+// Many objects appear with an old time, and more expire beside them.
+func TestOldArrivals(t *testing.T) {
+	for name, stop := range stops {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(t, 1)
+			w := newWorld(t, 2)
 			w.history("", 500)
-			test(w)
+			maps.DeleteFunc(w.objects, func(key string, _ Object) bool { return key < "2025/12/25" })
+			for i := range 100 {
+				w.put(fmt.Sprint("2025/12/20/05-", i), 400*time.Hour)
+			}
+			w.put("2025/12/26/06", 0) // it is written again
+			stop(w)
+			w.settle()
+			w.wantExact()
 		})
 	}
 }
 
-// One old task was ahead of the other, so the new task has cursors that are behind those of an inherited note.
-func TestArrivalsWhileNotesAreInherited(t *testing.T) {
-	for name, test := range map[string]struct {
-		age        time.Duration
-		restart    bool
-		isReported bool
-	}{
-		"between the cursors":                 {age: 100 * time.Hour, isReported: true},
-		"between the cursors, with a restart": {age: 100 * time.Hour, isReported: true, restart: true},
-		"behind both":                         {age: 450 * time.Hour},
-	} {
-		t.Run(name, func(t *testing.T) {
-			w := newWorld(t, 2)
-			w.history("", 200)
-			lagging := *w.tasks[1]
-			lagging.known = maps.Clone(lagging.known)
-			read := maps.Clone(w.read)
-			w.now = w.now.Add(300 * time.Hour)
-			w.history("", 300)
-			*w.tasks[1] = lagging
-			maps.DeleteFunc(w.read, func(id ID, _ int) bool { return source.Owner(id.Key, 2) == 1 && read[id] == 0 })
-			w.rescale(1)
-			w.round(time.Minute)
+var stops = map[string]func(*world){
+	"running": func(*world) {},
+	"restart": (*world).restart,
+	"rescale": func(w *world) { w.rescale(3) },
+}
 
-			key := w.now.Add(-test.age).Format("2006/01/02/15-late")
-			for source.Owner(key, 2) != 0 {
-				key += "r"
-			}
-			w.put(key, test.age)
-			if test.restart {
-				w.restart()
-			}
-			w.settle()
-			if test.isReported {
-				w.wantWarning("1 or more were not there")
-				w.put(key, 0)
-				w.settle()
-				w.wantWarning("was read before, or was reported")
-			}
-			w.wantExact()
-			if left := len(w.tasks[0].notes.Inherited); left > 0 {
-				t.Errorf("%d notes are still inherited", left)
-			}
-		})
+// The note follows the objects that exist, also if the task never runs for a whole day.
+func TestLedgerForgetsWhatIsGone(t *testing.T) {
+	w := newWorld(t, 1)
+	for day := range 40 {
+		expired := w.now.Add(-5 * 24 * time.Hour).UnixNano()
+		maps.DeleteFunc(w.objects, func(_ string, o Object) bool { return o.Time < expired })
+		for i := range 40 {
+			w.put(fmt.Sprint(1000+day, "/", i), 0)
+		}
+		for range 4 {
+			w.restart()
+			w.round(6 * time.Hour)
+			w.round(time.Minute)
+		}
 	}
+	w.wantExact()
+	if n := len(w.tasks[0].lister.ledger.stored) / entryBytes; n > 2*len(w.objects) {
+		t.Errorf("the ledger has %d entries for %d objects", n, len(w.objects))
+	}
+}
+
+// storedBy04 gives each task the note with which release 0.4 has folded all objects.
+func (w *world) storedBy04() {
+	for i, t := range w.tasks {
+		var s summary
+		for _, o := range w.objects {
+			s.cursor, s.born = later(s.cursor, o.stamp()), max(s.born, o.Born)
+			s.digest.add(o.fingerprint())
+		}
+		b := []byte{cursorNote, byte(i), byte(len(w.tasks)), 0, 0, 0, 1, 0}
+		b = append(stored.AppendText(b, s.cursor.key), 0)
+		b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(len(w.objects))), uint64(len(w.objects)))
+		for _, t := range s.times() {
+			b = binary.AppendVarint(b, *t)
+		}
+		b = must.Get(binary.Append(b, binary.LittleEndian, s.digest))
+		t.known, t.notes = map[ID]bool{}, source.Notes{Own: string(b)}
+	}
+	w.restart()
+}
+
+func TestCursorsOfRelease04(t *testing.T) {
+	for name, stop := range stops {
+		for _, hasBirths := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, ", births ", hasBirths), func(t *testing.T) {
+				w := newWorld(t, 2)
+				w.hasBirths = hasBirths
+				w.restart()
+				w.history("", 300)
+				w.storedBy04()
+				w.put("new", 0)
+				w.put("2025/12/25/late", 200*time.Hour)
+				stop(w)
+				w.round(time.Minute)
+				if (w.refusal == nil) != hasBirths { // a birth tells that a file is new
+					t.Fatalf("the refusal is %v", w.refusal)
+				}
+				if !hasBirths {
+					w.refusal = nil
+					w.put("2025/12/25/late", 0)
+				}
+				w.round(time.Minute)
+				w.restart()
+				w.settle()
+				w.wantExact()
+				if left := len(w.tasks[0].notes.Inherited); left > 0 {
+					t.Errorf("%d notes are still inherited", left)
+				}
+			})
+		}
+	}
+}
+
+// One old task was ahead of the other, and has folded objects that the other has not read.
+func TestRescaleWithALaggingTask(t *testing.T) {
+	w := newWorld(t, 2)
+	w.hasBirths = true
+	w.restart()
+	w.history("", 200)
+	lagging := *w.tasks[1]
+	lagging.known = maps.Clone(lagging.known)
+	read := maps.Clone(w.read)
+	w.now = w.now.Add(300 * time.Hour)
+	w.history("", 300)
+	*w.tasks[1] = lagging
+	maps.DeleteFunc(w.read, func(id ID, _ int) bool { return source.Owner(id.Key, 2) == 1 && read[id] == 0 })
+	w.rescale(1)
+	w.round(time.Minute)
+	w.put(w.now.Add(-100*time.Hour).Format("2006/01/02/15-late"), 100*time.Hour)
+	w.settle()
+	w.wantExact()
 }
 
 func TestAnotherFolderHasNoCursor(t *testing.T) {
@@ -292,6 +301,7 @@ func TestFingerprintStays(t *testing.T) {
 func TestLateFilesWaitForTheirTurn(t *testing.T) {
 	w := newWorld(t, 1)
 	w.hasBirths = true
+	w.restart()
 	w.history("", 200)
 	for i := range 3 * w.config.Most {
 		w.now = w.now.Add(time.Millisecond)
@@ -305,37 +315,31 @@ func TestLateFilesWaitForTheirTurn(t *testing.T) {
 	w.wantExact()
 }
 
-func TestOldFileUnderANewNameIsReported(t *testing.T) {
-	for name, stop := range map[string]func(*world){
-		"running": func(*world) {},
-		"restart": (*world).restart,
-		"rescale": func(w *world) { w.rescale(2) },
-	} {
+func TestOldFileUnderANewName(t *testing.T) {
+	for name, stop := range stops {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, 1)
 			w.hasBirths = true
-			w.history("old/", 100) // its cursors stay behind the other files
-			w.now = w.now.Add(200 * time.Hour)
-			w.history("in/", 100)
-			w.put("old/new", 0)
-			w.round(time.Minute)
-			w.round(time.Minute)
-			stop(w)
-			w.round(time.Minute)
-			w.wantExact()
-
-			o := w.objects[w.now.Add(-50*time.Hour).Format("in/2006/01/02/15")]
+			w.restart()
+			w.history("in/", 200)
+			o := w.objects[w.now.Add(-150*time.Hour).Format("in/2006/01/02/15")]
 			delete(w.objects, o.Key)
 			o.Key = "old/renamed"
-			w.objects[o.Key] = o
+			w.objects[o.Key], w.read[o.ID] = o, 1
 			stop(w)
-			w.settle()
-			w.wantWarning(o.Key)
+			for range 4 {
+				w.settle()
+			}
+			w.wantExact()
+			o.Version = "touched"
+			if !w.tasks[0].lister.Rewritten(&o) {
+				t.Error("a change of the file is not noticed")
+			}
 		})
 	}
 }
 
-// After a burst the newest names stay, so that an upload that has taken some minutes is not behind a cursor.
+// After a burst the newest names stay.
 func TestNewestNamesStay(t *testing.T) {
 	w := newWorld(t, 1)
 	for i := range 100 {

@@ -1,6 +1,7 @@
 package listing
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"slices"
@@ -11,8 +12,9 @@ import (
 
 // A note says which objects one task has dealt with:
 //
-//	version  task  tasks  unordered  folder  choice  count  summary …
+//	version  task  tasks  unordered  folder  choice  count  summary …  ledger
 //	summary: last  cursor's key  unread  size  folded  7 times  the digest, unless folded is 0
+//	ledger, only in version 2: the time of its last sweep  its entries
 //
 // Numbers are varints, and texts follow their length.
 type note struct {
@@ -20,13 +22,17 @@ type note struct {
 	unordered   bool
 	choice      string
 	spans       []*span
+	text        string // all of it
 
-	found []found // by span; see rescale.go
+	hasLedger bool
+	sweptAt   int64
+	entries   []byte
 }
 
 const (
-	noteVersion = 1
-	noteSpans   = 64 // about so many closed spans are left when neighbours are joined
+	cursorNote = 1
+	ledgerNote = 2
+	noteSpans  = 64 // about so many closed spans are left when neighbours are joined
 )
 
 // encode joins neighbours where it can, so that the note does not grow with the store.
@@ -42,8 +48,7 @@ func (l *Lister) encode() string {
 	for _, s := range l.spans {
 		next := s.summary
 		if s.seen {
-			first := s.firstUnread()
-			next.unread, next.unreadFrom = first.isSet(), first.time
+			next.unread = s.firstUnread().isSet()
 		}
 		if len(all) > 0 {
 			run := &all[len(all)-1]
@@ -57,7 +62,11 @@ func (l *Lister) encode() string {
 		all = append(all, next)
 		limit = s.limit()
 	}
-	b := binary.AppendUvarint([]byte{noteVersion}, uint64(l.Task))
+	version := byte(ledgerNote)
+	if l.Once {
+		version = cursorNote
+	}
+	b := binary.AppendUvarint([]byte{version}, uint64(l.Task))
 	b = binary.AppendUvarint(b, uint64(l.Tasks))
 	b = appendBool(b, l.unordered)
 	b = stored.AppendText(b, l.Folder)
@@ -66,7 +75,12 @@ func (l *Lister) encode() string {
 	for i := range all {
 		b = all[i].append(b)
 	}
-	return string(b)
+	if l.Once {
+		return string(b)
+	}
+	b = binary.AppendVarint(b, l.ledger.sweptAt)
+	b = binary.AppendUvarint(b, uint64(len(l.ledger.stored)))
+	return string(b) + string(l.ledger.stored)
 }
 
 func earlier(a, b stamp) stamp {
@@ -84,7 +98,8 @@ func appendBool(b []byte, on bool) []byte {
 }
 
 func (s *summary) times() []*int64 {
-	return []*int64{&s.cursor.time, &s.born, &s.listedAt, &s.openUntil, &s.firstTime, &s.lastTime, &s.unreadFrom}
+	unused := new(int64)
+	return []*int64{&s.cursor.time, &s.born, &s.listedAt, &s.openUntil, &s.firstTime, &s.lastTime, unused}
 }
 
 func (s *summary) append(b []byte) []byte {
@@ -92,15 +107,9 @@ func (s *summary) append(b []byte) []byte {
 	b = stored.AppendText(b, s.cursor.key)
 	b = appendBool(b, s.unread)
 	b = binary.AppendUvarint(b, uint64(s.size))
-	b = binary.AppendUvarint(b, uint64(s.folded))
+	b = append(b, 0) // no digest follows
 	for _, t := range s.times() {
 		b = binary.AppendVarint(b, *t)
-	}
-	if s.folded == 0 {
-		return b
-	}
-	for _, bin := range s.digest {
-		b = binary.LittleEndian.AppendUint64(b, bin)
 	}
 	return b
 }
@@ -122,14 +131,14 @@ func (s *summary) decode(r *stored.Reader) {
 	}
 }
 
-var errNote = bolt.Permanent(errors.New("the source's position has cursors that this program cannot read: " +
+var errNote = bolt.Permanent(errors.New("the source's position has a note that this program cannot read: " +
 	"go on with the program that has stored it"))
 
 // decodeNote reads a note for a lister of a folder, which may not be the one that it was written for.
 func decodeNote(text, folder string) (*note, error) {
 	r := &stored.Reader{B: []byte(text)}
 	version := r.Byte()
-	n := &note{task: int(r.Uvarint()), tasks: int(r.Uvarint()), unordered: r.Byte() != 0}
+	n := &note{task: int(r.Uvarint()), tasks: int(r.Uvarint()), unordered: r.Byte() != 0, text: text}
 	covered := string(r.Text())
 	n.choice = string(r.Text())
 	for left := r.Uvarint(); left > 0 && !r.Bad; left-- {
@@ -137,8 +146,14 @@ func decodeNote(text, folder string) (*note, error) {
 		s.decode(r)
 		n.spans = append(n.spans, s)
 	}
+	n.hasLedger = version == ledgerNote
+	if n.hasLedger {
+		n.sweptAt = r.Varint()
+		n.entries = r.Text()
+	}
+	isKnown := (version == cursorNote || n.hasLedger) && len(n.entries)%entryBytes == 0
 	hasEnd := len(n.spans) > 0 && n.spans[len(n.spans)-1].last == ""
-	if version != noteVersion || !r.Done() || !hasEnd || n.task < 0 || n.task >= n.tasks {
+	if !isKnown || !r.Done() || !hasEnd || n.task < 0 || n.task >= n.tasks {
 		return nil, errNote
 	}
 	if covered != folder && covered != "" {
@@ -158,22 +173,33 @@ func (n *note) confine(folder string) {
 }
 
 // restore begins from the task's notes. The first round lists only the spans in which something was going on.
-func (l *Lister) restore(r Round) error {
+func (l *Lister) restore(ctx context.Context, r Round) error {
+	l.ledger, l.inherited = ledger{entries: map[uint64]entry{}}, nil
 	own := &note{choice: l.Choice, spans: []*span{{}}}
-	if r.Notes.Own != "" {
-		var err error
-		if own, err = decodeNote(r.Notes.Own, l.Folder); err != nil {
+	for i, text := range append([]string{r.Notes.Own}, r.Notes.Inherited...) {
+		if text == "" {
+			continue
+		}
+		n, err := decodeNote(text, l.Folder)
+		if err != nil {
+			return err
+		}
+		l.large, l.unordered = true, l.unordered || n.unordered
+		l.ledger.load(n.entries, i == 0)
+		if i == 0 && n.hasLedger != l.Once {
+			own = n
+		} else if !n.hasLedger {
+			l.inherited = append(l.inherited, n)
+		}
+	}
+	for i := 0; i < len(l.inherited) && !l.Once; i++ {
+		if err := l.audit(ctx, r, l.inherited[i]); err != nil {
 			return err
 		}
 	}
-	if err := l.inherit(r.Notes); err != nil {
-		return err
-	}
-	l.spans, l.choice = own.spans, own.choice
-	l.unordered = l.unordered || own.unordered
-	l.large = r.Notes.Own != "" || len(l.inherited) > 0
+	l.spans, l.ledger.sweptAt, l.restoredAt = own.spans, own.sweptAt, l.now().UnixNano()
 	for _, s := range l.spans {
-		s.due = s.unread || s.listedAt == 0 || l.choice != l.Choice
+		s.due = s.unread || s.listedAt == 0 || own.choice != l.Choice
 	}
 	for id := range r.Known {
 		l.Recheck(id.Key)

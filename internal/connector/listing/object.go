@@ -14,6 +14,8 @@ type Object struct {
 	Time int64
 	// Born is when a file was made, which a new name does not change. It is 0 in a store without renames.
 	Born int64
+	// Identity is a hash of what tells a file from all others under any name. It is 0 if there is none.
+	Identity uint64
 	// Skip says that the source does not read it.
 	Skip bool
 	// Of belongs to the store.
@@ -59,7 +61,8 @@ func later(a, b stamp) stamp {
 // Compare orders objects as they are read: the oldest first, and then by key.
 func Compare(a, b *Object) int { return a.stamp().compare(b.stamp()) }
 
-// A fingerprint is a hash of an object's key, with one of its version in the lowest bits. Notes depend on it.
+// A fingerprint is a hash of an object's key, with one of its version in the lowest bits. The digests in
+// notes of release 0.4 are made of these.
 type fingerprint uint64
 
 func (id ID) fingerprint() fingerprint {
@@ -96,3 +99,12 @@ func (f fingerprint) bin() int     { return int(scatter(uint64(f)) & 15) }
 func (f fingerprint) term() uint64 { return scatter(uint64(f))&^0xffff | 1 }
 
 func (d *digest) add(f fingerprint) { d[f.bin()] += f.term() }
+
+// IdentityOf returns the Object.Identity of a file that some numbers describe.
+func IdentityOf(numbers ...uint64) uint64 {
+	sum := uint64(fnvBasis)
+	for _, n := range numbers {
+		sum = scatter(sum ^ n)
+	}
+	return max(sum, 1)
+}

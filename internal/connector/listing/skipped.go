@@ -1,9 +1,14 @@
 package listing
 
 import (
+	"cmp"
+	"context"
+	"log/slog"
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/askback/askback/internal/base/guest"
 )
 
 // markers are the names that tools put beside the data. Nobody expects records from them.
@@ -29,10 +34,11 @@ func IsMarker(names string) bool {
 	return false
 }
 
-// Skipped reports the names that a source leaves out although its user has not said so, each once.
+// Skipped logs the names that a source leaves out by its own rule, each once.
 type Skipped struct {
-	told  map[fingerprint]bool
-	fresh tally
+	told  map[uint64]bool
+	first string // of those since the last Tell
+	count int
 }
 
 // mostSkipped bounds the memory of a Skipped. After so many names the user knows.
@@ -40,18 +46,22 @@ const mostSkipped = 10_000
 
 // Add notes a key for the next Tell.
 func (s *Skipped) Add(r Round, key string) {
-	f := ID{Key: key}.fingerprint()
-	if s.told[f] || len(s.told) == mostSkipped {
+	hash := keyHash(key)
+	if s.told[hash] || len(s.told) == mostSkipped || !r.Mine(key) {
 		return
 	}
 	if s.told == nil {
-		s.told = map[fingerprint]bool{}
+		s.told = map[uint64]bool{}
 	}
-	s.told[f] = true
-	s.fresh.add(r, key)
+	s.told[hash] = true
+	s.first = cmp.Or(s.first, key)
+	s.count++
 }
 
-// Tell warns of the new keys. Why says what is wrong with a name, and what to do.
-func (s *Skipped) Tell(r Round, address func(key string) string, why string) {
-	s.fresh.tell(r, address, "a name is skipped", "is not read, since "+why)
+// Tell logs the new keys. Why says what is wrong with a name, and what to do.
+func (s *Skipped) Tell(ctx context.Context, address func(key string) string, why string) {
+	if s.count > 0 {
+		guest.Of(ctx).Log(slog.LevelInfo, "a name is skipped, since "+why, "name", address(s.first), "names", s.count)
+	}
+	s.first, s.count = "", 0
 }

@@ -11,44 +11,28 @@ var pageSize = 1000 // objects in one answer of S3; tests lower it
 type summary struct {
 	last   string // "" in the last one, which has no end
 	size   int    // objects at the last listing, also skipped ones
-	cursor stamp  // the objects up to it are folded, but for late ones
-	folded int
-	digest digest // of the folded objects
-	born   int64  // the latest birth among them
+	cursor stamp  // of the latest folded object; in a source that ends, all objects up to it are folded
 	unread bool   // it had objects that are not folded
+
+	// Only release 0.4 has stored these, of its folded objects.
+	folded int
+	digest digest
+	born   int64 // the latest birth
 
 	// Times in nanoseconds since 1970; 0 if there is none.
 	listedAt            int64
 	openUntil           int64 // see turns.go
 	firstTime, lastTime int64 // of its first and last object that is not skipped
-	unreadFrom          int64 // of the oldest object that is not folded; only in a note, with unread
 }
 
 // A span is a summary with what the lister has seen there.
 type span struct {
 	summary
-	seen    bool          // it was listed since the task began; else the following fields are empty
-	prints  []fingerprint // of the folded objects, sorted
-	ahead   []*Object     // the others, in the order of Compare
-	leftOut stamp         // the first of those that did not fit into ahead; see backlog.go
-	newest  int64         // the latest Time
-	due     bool          // the next round lists it
-}
-
-func (s *span) hasFolded(f fingerprint) bool {
-	_, found := slices.BinarySearch(s.prints, f)
-	return found
-}
-
-// hasFoldedKey reports whether any content of a key is folded.
-func (s *span) hasFoldedKey(f fingerprint) bool {
-	i, _ := slices.BinarySearch(s.prints, f&^versionBits)
-	return i < len(s.prints) && s.prints[i]&^versionBits == f&^versionBits
-}
-
-func (s *span) hasAhead(o *Object) bool {
-	i, found := slices.BinarySearchFunc(s.ahead, o, Compare)
-	return found && s.ahead[i].ID == o.ID
+	seen    bool      // it was listed since the task began; else the following fields are empty
+	ahead   []*Object // the objects that are not folded, in the order of Compare
+	leftOut stamp     // the first of those that did not fit into ahead; see backlog.go
+	newest  int64     // the latest Time
+	due     bool      // the next round lists it
 }
 
 // firstUnread returns the stamp of the oldest object that is not folded, if there is one.
@@ -57,24 +41,6 @@ func (s *span) firstUnread() stamp {
 		return s.ahead[0].stamp()
 	}
 	return s.leftOut
-}
-
-// mayHaveHad reports whether an object beyond the cursor may have been there at the last listing.
-func (s *span) mayHaveHad(o *Object) bool {
-	if !s.seen {
-		return s.unread && o.Time >= s.unreadFrom
-	}
-	return !s.precedesLeftOut(o) || s.hasAhead(o)
-}
-
-// fold counts an object as behind the cursor. The caller sorts prints afterwards.
-func (s *span) fold(o *Object) {
-	f := o.fingerprint()
-	s.prints = append(s.prints, f)
-	s.digest.add(f)
-	s.folded++
-	s.born = max(s.born, o.Born)
-	s.cursor = later(s.cursor, o.stamp())
 }
 
 // limit returns the first stamp that the cursor may not reach: an object there is not folded, or may not be listed yet.
@@ -97,14 +63,7 @@ func (s *summary) join(next *summary) {
 	s.last = next.last
 	s.size += next.size
 	s.cursor = later(s.cursor, next.cursor)
-	s.folded += next.folded
-	for i := range s.digest {
-		s.digest[i] += next.digest[i]
-	}
-	s.born = max(s.born, next.born)
-	if next.unread && (!s.unread || next.unreadFrom < s.unreadFrom) {
-		s.unread, s.unreadFrom = true, next.unreadFrom
-	}
+	s.unread = s.unread || next.unread
 	s.listedAt = min(s.listedAt, next.listedAt)
 	s.openUntil = max(s.openUntil, next.openUntil)
 	if next.firstTime == 0 {
@@ -130,8 +89,6 @@ func joinSmall(spans []*span) []*span {
 			continue
 		}
 		s.join(&next.summary)
-		s.prints = append(s.prints, next.prints...)
-		slices.Sort(s.prints)
 		s.ahead = append(s.ahead, next.ahead...)
 		slices.SortFunc(s.ahead, Compare)
 		s.newest = max(s.newest, next.newest)

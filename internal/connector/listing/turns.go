@@ -78,11 +78,11 @@ func (l *Lister) takeTurns(ctx context.Context, r Round, now int64) error {
 			return nil
 		}
 		s.due = true
-		news := l.reports.arrivals
+		news := l.arrivals
 		if err := l.listDue(ctx, r); err != nil {
 			return err
 		}
-		if l.reports.arrivals == news {
+		if l.arrivals == news {
 			l.turns -= max(1, float64(s.size)/float64(pageSize))
 		}
 	}

@@ -34,7 +34,7 @@ type world struct {
 	fails    func() bool // whether the next page does
 	requests int
 	read     map[ID]int
-	warnings []string
+	refusal  error // of the last round
 
 	hasBirths bool // as files do
 }
@@ -62,6 +62,7 @@ func (w *world) put(key string, age time.Duration) {
 	o := Object{ID: ID{key, fmt.Sprint(w.now.Unix())}, Size: 1, Time: w.now.Add(-age).UnixNano()}
 	if w.hasBirths {
 		o.Born = w.now.UnixNano()
+		o.Identity = IdentityOf(keyHash(key), uint64(o.Born))
 	}
 	w.objects[key] = o
 }
@@ -69,7 +70,7 @@ func (w *world) put(key string, age time.Duration) {
 func (w *world) restart() {
 	for i, t := range w.tasks {
 		c := w.config
-		c.Task, c.Tasks = i, len(w.tasks)
+		c.Task, c.Tasks, c.ByKey = i, len(w.tasks), !w.hasBirths
 		t.lister = New(c)
 		t.lister.now = func() time.Time { return w.now }
 	}
@@ -137,16 +138,25 @@ func (w *world) round(pass time.Duration) {
 		notes := t.notes
 		r := Round{Store: w.pages, Notes: &notes, Known: maps.Clone(t.known)}
 		r.Mine = func(key string) bool { return source.Owner(key, len(w.tasks)) == i }
-		r.Warn = func(what string, cause error) { w.warnings = append(w.warnings, what+": "+cause.Error()) }
-		if err := t.lister.List(context.Background(), r); err == errStore {
+		if err := t.lister.List(context.Background(), r); err != nil {
+			if err != errStore {
+				w.refusal = err
+			}
 			continue
-		} else if err != nil {
-			w.t.Fatal(err)
 		}
-		isDone := func(o *Object) bool { return r.Known[o.ID] || !r.Mine(o.Key) || t.lister.ReadBefore(o, o.Key) }
+		fate := func(o *Object) Fate {
+			switch {
+			case r.Known[o.ID] || t.lister.ReadBefore(o, o.Key):
+				return Read
+			case !r.Mine(o.Key):
+				return Others
+			}
+			return Pending
+		}
+		isDone := func(o *Object) bool { return fate(o) != Pending }
 		fresh := slices.DeleteFunc(slices.SortedFunc(t.lister.Ahead(), Compare), isDone)
 		t.forgetMissing()
-		for _, o := range t.lister.Fold(r, len(t.known)+len(fresh) > w.config.Most, isDone) {
+		for _, o := range t.lister.Fold(r, len(t.known)+len(fresh) > w.config.Most, fate) {
 			delete(t.known, o.ID)
 		}
 		for _, o := range fresh[:min(len(fresh), max(0, w.config.Most-len(t.known)))] {
@@ -197,17 +207,9 @@ func (w *world) wrong() (keys []string) {
 
 func (w *world) wantExact() {
 	w.t.Helper()
-	if wrong := w.wrong(); len(wrong) > 0 || len(w.warnings) > 0 {
-		w.t.Fatalf("%d wrong, such as %q; warnings %q", len(wrong), wrong[:min(5, len(wrong))], w.warnings)
+	if wrong := w.wrong(); len(wrong) > 0 || w.refusal != nil {
+		w.t.Fatalf("%d wrong, such as %q; the refusal is %v", len(wrong), wrong[:min(5, len(wrong))], w.refusal)
 	}
-}
-
-func (w *world) wantWarning(text string) {
-	w.t.Helper()
-	if !strings.Contains(strings.Join(w.warnings, "\n"), text) {
-		w.t.Fatalf("the warnings are %q, want %q", w.warnings, text)
-	}
-	w.warnings = nil
 }
 
 // history gives the store so many objects, an hour apart, in a folder for each day, and has them read.

@@ -7,6 +7,7 @@ import (
 	"os"
 	"strings"
 
+	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/format"
 )
 
@@ -18,9 +19,11 @@ type columnPacker interface {
 }
 
 // PackIn writes the file of a folder such as country=DE/ without its column country, since pandas and pyarrow refuse
-// a table that has a column in both places. It keeps a column that has other values than the folder, and warns of it.
-// The file must be empty, and each call of staged must read from the beginning.
-func PackIn(p format.Packer, folder string, file *os.File, staged func() io.Reader, warn func(text string)) error {
+// a table that has a column in both places, and other readers take the folder's value. It fails for a column that the
+// folder cannot stand for, if one of the levels still makes such folders. Otherwise it keeps that column, so records
+// that were staged under earlier levels are published. The file must be empty, and each call of staged must read from
+// the beginning.
+func PackIn(p format.Packer, folder string, file *os.File, staged func() io.Reader, levels []Level) error {
 	byColumn, is := p.(columnPacker)
 	if !is {
 		return p.Pack(file, staged())
@@ -31,9 +34,13 @@ func PackIn(p format.Packer, folder string, file *os.File, staged func() io.Read
 		if err != nil || keep == "" {
 			return err
 		}
-		warn(fmt.Sprintf("the column %q stays in Parquet files whose folders have that name, since it has other "+
-			"values than the folder, or is the only one. pandas refuses such a table, and other readers take the "+
-			"folder's value: give the folder or the column another name", keep))
+		for _, l := range levels {
+			if _, has := columnsOf(l.form)[keep]; has {
+				return bolt.Permanent(fmt.Errorf("the Parquet column %q has other values than the folders of that "+
+					"name, or is the only column, so query engines would misread the files: give the folders of %s "+
+					"another name", keep, l.option))
+			}
+		}
 		delete(columns, keep)
 		if err := file.Truncate(0); err != nil {
 			return err

@@ -18,6 +18,7 @@ import (
 // A Level is one option for folders.
 type Level struct {
 	option string
+	form   string // of its folders, such as "country=" or a layout
 	values reflect.Type
 	isNil  bool // the user's function
 	err    error
@@ -26,7 +27,8 @@ type Level struct {
 
 // ByTime is the option FolderByTime.
 func ByTime[V any](layout string, zone *time.Location, at func(V) time.Time) Level {
-	return Level{"FolderByTime", reflect.TypeFor[V](), at == nil, checkLayout(layout, zone), func() Folder[V] {
+	err := checkLayout(layout, zone)
+	return Level{"FolderByTime", layout, reflect.TypeFor[V](), at == nil, err, func() Folder[V] {
 		names := newTimeFolders(layout, zone)
 		return func(dst []byte, v V) ([]byte, error) { return names.append(dst, at(v)) }
 	}}
@@ -38,7 +40,7 @@ func ByText[V any](key string, text func(V) string) Level {
 	if !validFolderKey.MatchString(key) {
 		err = fmt.Errorf("the key is %q: give a letter, followed by letters, digits or underscores", key)
 	}
-	return Level{"FolderBy", reflect.TypeFor[V](), text == nil, err, func() Folder[V] {
+	return Level{"FolderBy", key + "=", reflect.TypeFor[V](), text == nil, err, func() Folder[V] {
 		return func(dst []byte, v V) ([]byte, error) { return appendTextFolder(dst, key, text(v)) }
 	}}
 }

@@ -9,10 +9,15 @@ import (
 
 // warnings has the text for each kind. The arguments are two tasks, and the fact's name.
 var warnings = map[Kind]string{
-	Files: "tasks %[1]v and %[2]v have listed different files, so files may be read twice or never: run the job anew " +
-		"while no file is added, renamed or removed, with the same files on all hosts; or use files.Read",
 	Unit: "field %[3]s gets bare values, and tasks %[1]v and %[2]v have read it in different units: " +
 		"read it into a time.Time, a time.Duration or a decimal, which convert each",
+}
+
+// failures is the same for the kinds that fail the topology.
+var failures = map[Kind]string{
+	Files: "tasks %[1]v and %[2]v have listed different files, so files may be read twice or never: with the same " +
+		"files on all hosts, and while none is added, renamed or removed, run the job anew, or give --drop-state " +
+		"and the source's name; or use files.Read",
 }
 
 // mostSubjects bounds a Comparison, since a heartbeat is written by a user's program.
@@ -20,6 +25,9 @@ const mostSubjects = 4096
 
 // A Comparison compares the facts of the tasks of one instance. The zero value knows none.
 type Comparison struct {
+	// Failure is why the topology cannot go on; "" if it can.
+	Failure string
+
 	first map[subject]*witness
 }
 
@@ -40,6 +48,12 @@ type witness struct {
 // task. It passes over the kinds of later releases.
 func (c *Comparison) Add(task msgid.Alias, all []Fact) (texts []string) {
 	for _, f := range all {
+		if text, fails := failures[f.Kind]; fails {
+			if other := c.contradicted(task, f); other != nil {
+				c.Failure = cmp.Or(c.Failure, task.Operator+": "+fmt.Sprintf(text, other.task, task))
+			}
+			continue
+		}
 		text, known := warnings[f.Kind]
 		if !known {
 			continue

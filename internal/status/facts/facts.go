@@ -1,7 +1,8 @@
 // Package facts lets the tasks of an operator find out that they disagree, although they run in different processes.
 //
 // A task states a Fact in its Set, which comes in the context of its calls. Each heartbeat carries the facts, also
-// after the task has ended. Nimbus keeps a Comparison for each instance of a topology, and publishes its warnings.
+// after the task has ended. Nimbus keeps a Comparison for each instance of a topology, and publishes its warnings,
+// or fails the topology.
 //
 // # Caveats
 //
@@ -34,7 +35,7 @@ type Fact struct {
 // A Kind is a kind of fact. Its hashes never change their meaning, since an upgrade may keep the instance.
 type Kind string
 
-// The kinds of fact. Each has a text in warnings.
+// The kinds of fact. Each has a text in warnings or failures.
 const (
 	Files Kind = "files" // the paths that files.Lines has listed
 	Unit  Kind = "unit"  // the writer's unit of a field that gets bare values

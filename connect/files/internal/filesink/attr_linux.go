@@ -6,7 +6,7 @@ func setAttr(path, name, value string) error { return syscall.Setxattr(path, nam
 
 // getAttr returns "" if there is none.
 func getAttr(path, name string) string {
-	value := make([]byte, 256) // the longest name of a file
+	value := make([]byte, 512) // the longest name of a file, and a run
 	n, err := syscall.Getxattr(path, name, value)
 	if err != nil {
 		return ""

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/format"
 	"github.com/askback/askback/internal/base/build"
 	"github.com/askback/askback/internal/testkit/must"
@@ -86,7 +87,7 @@ func TestAnotherProgramEndsTheOpenPart(t *testing.T) {
 				if c.end && !single {
 					want = "old new"
 				}
-				if got := strings.Join(words, " "); got != want || strings.Contains(log.String(), "begun by another program") != (c.end && single) {
+				if got := strings.Join(words, " "); got != want || log.Len() > 0 {
 					t.Errorf("the files have %q, want %q; the log is %q", got, want, log)
 				}
 			})
@@ -102,22 +103,23 @@ func TestFreshRunBesideEarlierParts(t *testing.T) {
 	}{
 		"an extension":        {"out.00000001.csv", nil, "out.00000001.csv"},
 		"folders by text":     {"n=1/out.00000001.csv", []Option{FormatExtension()}, "n=1/out"},
-		"folders by time":     {"2026/03/out.00000001", nil, "2026/03/out"},
+		"another job":         {"2026/03/out.00000001", nil, ""},
 		"folders of any name": {"", nil, "March/out.00000001.tsv"},
 		"more tasks":          {"out.sink.1.00000001", nil, "out.sink.1"},
 		"another sink":        {"out.errors.00000001", nil, ""},
 		"another directory":   {"old/out.00000001", nil, ""},
 	} {
-		dir, log := t.TempDir(), sinkLog(t)
+		dir := t.TempDir()
 		if path := filepath.Join(dir, c.file); c.file != "" {
 			must.Do(t, errors.Join(os.MkdirAll(filepath.Dir(path), 0o777), os.WriteFile(path, nil, 0o666)))
 		} else {
 			march := FolderByTime("January", time.UTC, func(wordRow) time.Time { return time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC) })
 			publishAll(t, startWriter(t, Sink[wordRow](filepath.Join(dir, "out"), march), 1), wordRow{"old", 1})
 		}
-		publishAll(t, startWriter(t, Sink[wordRow](filepath.Join(dir, "out"), c.opts...), 1), wordRow{"new", 1})
-		if got := log.String(); strings.Contains(got, "starts afresh beside "+filepath.Join(dir, c.want)) != (c.want != "") {
-			t.Errorf("%s: the log is %q", name, got)
+		err := startWriter(t, Sink[wordRow](filepath.Join(dir, "out"), c.opts...), 1).Finish(t.Context(), nil)
+		refused := errors.Is(err, bolt.ErrOutputExists) && strings.Contains(err.Error(), filepath.Join(dir, c.want))
+		if refused != (c.want != "") || !refused && err != nil {
+			t.Errorf("%s: the error is %v", name, err)
 		}
 	}
 	dir, log := t.TempDir(), sinkLog(t)

@@ -19,6 +19,7 @@ import (
 	"github.com/askback/askback/format"
 	"github.com/askback/askback/internal/connector/parts"
 	"github.com/askback/askback/internal/connector/sink"
+	"github.com/askback/askback/internal/stored/rules"
 )
 
 // An output is one task's files: it stages lines, and publishes what a snapshot covers. It is the core of both forms of
@@ -34,6 +35,7 @@ type output struct {
 	sink.TwoPhase
 	Options
 	path     string
+	operator string        // the present name of the step
 	header   []byte        // what each staged part begins with
 	blocks   parts.Merger  // may be nil; it joins what is written at once, so a snapshot covers only whole blocks
 	packer   format.Packer // may be nil
@@ -53,6 +55,11 @@ type output struct {
 	buf     []byte
 	ended   bool     // the input has ended
 	garbage []string // staged files that the present snapshot needs no more
+	// See leftovers.go.
+	unrecorded bool // no snapshot has named file
+	leftovers  []string
+	listedAt   time.Time
+
 	// earlier are the segments of a part that an earlier plan or form has left open. The next snapshot ends it; see renumber.
 	earlier []stagedFile
 
@@ -69,6 +76,8 @@ type outputState struct {
 	Garbage  []string     `json:"garbage,omitempty"`  // staged files that were joined to closed parts, which Commit removes
 	Since    int64        `json:"since,omitempty"`    // when the part got its first line, in Unix ns; only with RollEvery
 	Framing  int64        `json:"framing,omitempty"`  // its bytes that are not published; see spool.go
+	// Run is the job's, in its receipts; 0 if the task was begun by a release up to 0.4.
+	Run uint64 `json:"run,omitempty,string"`
 	// Lean is set if packed files leave out the columns of their folders. A sink that was begun by a release up to 0.3
 	// keeps them for its readers.
 	Lean bool `json:"lean,omitempty"`
@@ -103,6 +112,7 @@ func (o *output) Prepare(ctx bolt.Context) error {
 	o.names = o.namesFor(o.series())
 	o.state.Part, o.warn = 1, o.Notice
 	o.state.Lean = true
+	o.state.Run, o.operator = ctx.Task().Run, ctx.Task().Alias.Operator
 	if o.unwritten != nil {
 		o.Notice("the default format of the file sink loses data: " + o.unwritten.Error())
 	}
@@ -153,6 +163,8 @@ func (o *output) Verify(s bolt.Strategy) error {
 	}
 	return nil
 }
+
+func (o *output) strict() bool { return rules.Rules(o.Task().Rules).RefusesRisks() }
 
 // accept is called before each line is formatted.
 func (o *output) accept(ctx context.Context) error {
@@ -228,6 +240,7 @@ func (o *output) Precommit() error {
 		}
 	}
 	o.remind()
+	o.findLeftovers()
 	return o.syncDir() // a created file must survive by name too
 }
 
@@ -241,6 +254,7 @@ func (o *output) segments() []stagedFile {
 
 // Checkpoint implements sink.Output.
 func (o *output) Checkpoint() ([]byte, error) {
+	o.unrecorded = false
 	state := o.state
 	state.Segments, state.Garbage = o.segments(), o.garbage
 	return json.Marshal(state)
@@ -251,7 +265,7 @@ func (o *output) RenameSafe() {}
 
 // Commit gives the parts that the last snapshot closed their names.
 func (o *output) Commit() error {
-	if len(o.state.Closed) == 0 {
+	if len(o.state.Closed)+len(o.leftovers) == 0 {
 		return nil
 	}
 	if err := o.own(); err != nil {
@@ -269,12 +283,12 @@ func (o *output) Commit() error {
 		return err
 	}
 	o.state.Closed = nil
-	for _, name := range o.garbage {
+	for _, name := range slices.Concat(o.garbage, o.leftovers) {
 		if err := o.remove("remove segment", name); err != nil {
 			return err
 		}
 	}
-	o.garbage = nil
+	o.garbage, o.leftovers = nil, nil
 	return nil
 }
 
@@ -311,6 +325,9 @@ func (o *output) Recover(data []byte) error {
 		if err := o.checkHeader(o.state.Segments); err != nil {
 			return err
 		}
+	}
+	if err := o.checkSingle(state.Segments, false); err != nil {
+		return err
 	}
 	o.garbage, o.restored = state.Garbage, true
 	o.remind()
@@ -360,12 +377,17 @@ func isText(header []byte) bool {
 	return !slices.ContainsFunc(header, func(b byte) bool { return b < ' ' && b != '\t' && b != '\r' && b != '\n' })
 }
 
-// Close closes the file that is open. It commits nothing.
+// Close closes the file that is open, and removes it if no snapshot can count on it. It commits nothing.
 func (o *output) Close() error {
 	if o.leave != nil {
 		o.leave()
 	}
-	return o.closeFile()
+	if o.file == nil || !o.unrecorded {
+		return o.closeFile()
+	}
+	err := o.closeFile()
+	_ = os.Remove(filepath.Join(o.dir, o.staged.Name)) // else a successor does
+	return err
 }
 
 func (o *output) closeFile() error {
@@ -383,6 +405,11 @@ func (o *output) Abort(context.Context) error {
 	if err != nil {
 		return err
 	}
+	if o.fresh() && o.strict() {
+		if err := cmp.Or(o.checkStrays(), o.checkOwnReceipt()); err != nil {
+			return err
+		}
+	}
 	if err := o.own(); err != nil {
 		return err
 	}
@@ -392,15 +419,6 @@ func (o *output) Abort(context.Context) error {
 	}
 	if err := o.sweep(entries, o.Task().Alias.Index); err != nil || !o.fresh() {
 		return err
-	}
-	if o.Task().Alias.Index == 0 {
-		o.noticeStrays()
-	}
-	// No refusal: a new job whose first incarnation has failed finds the same.
-	if last, _ := o.rival(); last.Number > 0 && o.names.incarnation > 1 {
-		o.Warn("files: the task has no snapshot and writes its output from the beginning, though output was "+
-			"published at this path: unless an earlier job did that, the log has gone back and lines are repeated",
-			"published", filepath.Join(o.dir, o.names.final(int(last.Number))))
 	}
 	return o.dropNote(o.names.note(receiptNote))
 }
@@ -472,7 +490,7 @@ func (o *output) publish(parts []stagedFile) error {
 	_, errFinal := os.Stat(final)
 	info, err := os.Stat(staged)
 	switch {
-	case errRival != nil && !o.single && (err == nil || rival.Number == int64(part.Part)):
+	case errRival != nil && (!o.single || o.strict()) && (err == nil || rival.Number == int64(part.Part)):
 		return errRival
 	case err != nil:
 		err = fsys.Outage(err)
@@ -481,12 +499,8 @@ func (o *output) publish(parts []stagedFile) error {
 	case info.Size() < part.Size:
 		return o.lost(part)
 	default:
-		if errRival != nil { // no refusal: a single file is the whole output, so this one is right too
-			o.Warn("files: the file was already published during this job, and the sink now replaces it: "+
-				"its log has gone back, or another job writes to this path and needs one of its own", "path", final)
-		}
 		if err = o.publishPieces(part); err == nil {
-			err = o.writeNote(o.names.note(receiptNote), part.Name)
+			err = o.writeNote(o.names.note(receiptNote), part.Name+"\n"+o.runText())
 		}
 		if err == nil {
 			err = o.rename(part)

@@ -85,7 +85,7 @@ func (o *output) pack(to *os.File, of stagedFile, write func() error) (size int6
 	switch {
 	case cause == nil || errors.As(cause, new(*fs.PathError)):
 		return size, err
-	case errors.Is(cause, stored.ErrNewer):
+	case errors.Is(cause, stored.ErrNewer) || bolt.IsPermanent(cause):
 		return 0, bolt.Permanent(fmt.Errorf("sink %s: %w", o.path, cause))
 	}
 	return 0, bolt.Permanent(fmt.Errorf("%w (%v)", o.damaged(of), cause))
@@ -118,7 +118,11 @@ func (s *spoolSplitter) packPiece(number int, last bool) (err error) {
 	if o.state.Lean {
 		folder = p.Folder
 	}
-	p.Size, err = o.pack(f, s.spool, func() error { return parts.PackIn(o.packer, folder, f, staged, o.warnOnce) })
+	var levels []parts.Level
+	if o.strict() {
+		levels = o.levels
+	}
+	p.Size, err = o.pack(f, s.spool, func() error { return parts.PackIn(o.packer, folder, f, staged, levels) })
 	if err == nil {
 		err = o.sync(f)
 	}
@@ -129,11 +133,4 @@ func (s *spoolSplitter) packPiece(number int, last bool) (err error) {
 		return err
 	}
 	return o.try("close", f.Close)
-}
-
-// warnOnce gives the first of the sink's warnings about its format.
-func (o *output) warnOnce(text string) {
-	if !o.warned.Swap(true) {
-		o.Notice(text)
-	}
 }

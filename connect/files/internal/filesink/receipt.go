@@ -23,6 +23,8 @@ import (
 // the rename, when the staged file is known to be there. Names of staged files are never used twice, so the receipt of
 // another run, or in the directory of another host, proves nothing.
 //
+// Its second line names the run, for a task without a snapshot.
+//
 // It is a note: an extended attribute of the directory, so that there is only output in it. Where that cannot be set, it is a file.
 
 // The kinds of notes.
@@ -58,7 +60,14 @@ func (o *output) receipt() (name, removal string, err error) {
 	return o.readNote(o.names.note(receiptNote))
 }
 
-func (o *output) readNote(note string) (text, removal string, err error) {
+// readNote returns the first line of a note, and the command that removes it.
+func (o *output) readNote(note string) (line, removal string, err error) {
+	text, removal, err := o.readWholeNote(note)
+	line, _, _ = strings.Cut(text, "\n")
+	return line, removal, err
+}
+
+func (o *output) readWholeNote(note string) (text, removal string, err error) {
 	if text := getAttr(o.dir, attrOf(note)); text != "" {
 		return text, fmt.Sprintf("setfattr -x %q %q", attrOf(note), o.dir), nil
 	}
@@ -67,8 +76,22 @@ func (o *output) readNote(note string) (text, removal string, err error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return "", "", fsys.Outage(fmt.Errorf("sink: read receipt: %w", err))
 	}
-	text, _, _ = strings.Cut(string(data), "\n")
-	return text, fmt.Sprintf("rm %q", path), nil
+	return string(data), fmt.Sprintf("rm %q", path), nil
+}
+
+func (o *output) runText() string { return fmt.Sprintf("%016x", o.state.Run) }
+
+// checkOwnReceipt refuses a task without a snapshot whose own run has published. Its log has gone back.
+func (o *output) checkOwnReceipt() error {
+	text, removal, err := o.readWholeNote(o.names.note(receiptNote))
+	name, rest, _ := strings.Cut(text, "\n")
+	last, _, ok := o.names.parseStaged(name)
+	if !ok || o.state.Run == 0 || o.names.incarnation == 1 || !strings.HasPrefix(rest, o.runText()) {
+		return err
+	}
+	facts := fmt.Sprintf("this job has published %s, and the task has no snapshot",
+		filepath.Join(o.dir, o.names.final(last)))
+	return fmt.Errorf("%w. Without a savepoint, run %s, and all lines are written again", o.Older(facts), removal)
 }
 
 func (o *output) dropNote(note string) error {
@@ -129,11 +152,12 @@ func (o *output) checkOutput() ([]string, error) {
 // ofPart is what follows the sink's name in that of a part of any run: operator and index, number, extension.
 var ofPart = regexp.MustCompile(`^(?:\.[\w-]+\.(\d{1,7}))?\.\d{8,}(?:\.[\w-]+)*$`)
 
-// noticeStrays warns a fresh run of parts that none of its tasks would refuse. It spares a tree that no sink seems to have made.
-func (o *output) noticeStrays() {
-	receipt, _, _ := o.receipt()
-	entries, _ := o.listBelow(func(folder string) bool { // what the sink needs to list, it has listed
-		return o.form.Spool || strings.HasPrefix(receipt, ".") || strings.Contains(folder, "=") || folder[0]-'0' < 10
+// checkStrays refuses a fresh run beside parts whose names cannot collide with its own. It looks below the directory
+// only if this run or the one before has folders, and into those that query engines take for a column.
+func (o *output) checkStrays() error {
+	receipt, _, _ := o.readNote(o.namesFor(0).note(receiptNote)) // checkOutput has failed if notes cannot be read
+	entries, err := o.listBelow(func(folder string) bool {
+		return o.form.Spool || strings.HasPrefix(receipt, ".") || strings.Contains(folder, "=")
 	})
 	for _, name := range entries {
 		m := ofPart.FindStringSubmatch(strings.TrimPrefix(filepath.Base(name), filepath.Base(o.path)))
@@ -141,12 +165,14 @@ func (o *output) noticeStrays() {
 			continue
 		}
 		index, _ := strconv.Atoi(m[1])
-		if _, own := o.namesFor(seriesOf(index, o.Tasks())).parseFinal(name); !own || index >= o.Tasks() || !o.form.Spool && name != filepath.Base(name) {
-			o.Notice(fmt.Sprintf("the file sink starts afresh beside %s, which is named like a part of a run with another extension, other folders or other tasks: "+
-				"a reader may get the lines of both runs; take the earlier parts away, or choose another path", filepath.Join(o.dir, name)))
-			return
+		_, own := o.namesFor(seriesOf(index, o.Tasks())).parseFinal(name)
+		if !own || index >= o.Tasks() || !o.form.Spool && name != filepath.Base(name) {
+			return bolt.Permanent(fmt.Errorf("%w: %s is a part of a run with another extension, other folders or "+
+				"other tasks, and a reader would get the lines of both runs: take the parts of all tasks away, or "+
+				"choose another path", bolt.ErrOutputExists, filepath.Join(o.dir, name)))
 		}
 	}
+	return err
 }
 
 // cell returns the notes of a cell.

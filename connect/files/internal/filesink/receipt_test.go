@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log"
 	"os"
 	"path/filepath"
 	"slices"
@@ -168,22 +167,22 @@ func TestPartOfAnotherJob(t *testing.T) {
 }
 
 func TestSingleOfAnotherJob(t *testing.T) {
-	var logged strings.Builder
-	defer log.SetOutput(log.Writer())
-	log.SetOutput(&logged)
 	eachReceipt(t, func(t *testing.T, kind Option) {
 		path := filepath.Join(t.TempDir(), "out")
 		copied := must.Get(sinkOf(t, path, 0, 1, Single(), kind).Snapshot())
 		for n, job := range []string{"resumed", "from the copy", "fresh"} {
-			logged.Reset()
 			s := sinkOf(t, path, 0, 1, Single(), kind)
 			if job != "fresh" {
 				must.Do(t, s.Restore(copied))
 			}
-			must.Do(t, errors.Join(s.Execute(t.Context(), fileTuple(t, n), nil), s.Finish(t.Context(), nil), commit(s)))
+			err := errors.Join(s.Execute(t.Context(), fileTuple(t, n), nil), s.Finish(t.Context(), nil), commit(s))
+			refused := job == "from the copy"
+			if refused {
+				n = 0
+			}
 			got := string(must.Get(os.ReadFile(path)))
-			if strings.Contains(logged.String(), path) != (job == "from the copy") || got != fmt.Sprintf("row\t%d\n", n) {
-				t.Errorf("job %s: the file has %q, and the log %q", job, got, &logged)
+			if errors.Is(err, bolt.ErrOutputExists) != refused || got != fmt.Sprintf("row\t%d\n", n) {
+				t.Errorf("job %s: the file has %q, and the error is %v", job, got, err)
 			}
 		}
 	})

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect/files/internal/fsys"
 	"github.com/askback/askback/internal/base/build"
 	"github.com/askback/askback/internal/connector/parts"
@@ -68,6 +69,22 @@ func (o *output) meetHeader(segments []stagedFile, header []byte) error {
 		segments[i].Spelling = max(1, ^o.spelling)
 	}
 	return nil
+}
+
+// checkSingle refuses to complete a single file that was begun in another format. Again accepts lines of both.
+func (o *output) checkSingle(segments []stagedFile, again bool) error {
+	if !o.single || !o.strict() || !slices.ContainsFunc(segments, o.foreign) {
+		return nil
+	}
+	if again {
+		for i := range segments {
+			segments[i].Spelling = 0
+		}
+		return nil
+	}
+	return bolt.Permanent(fmt.Errorf("sink %s: its file was begun in another format or with other fields, and would "+
+		"get lines of both: let the earlier program finish, or accept that with --write-again %s after a drain",
+		o.path, o.operator))
 }
 
 // outdated reports whether an open part is stale, or may be. Ending it does no harm.

@@ -114,7 +114,7 @@ func (o *output) Load(all []sink.Saved) error {
 		if len(b.Segments) == 0 || !o.Has(i) {
 			continue
 		}
-		if err := o.checkPacker(b.Segments); err != nil {
+		if err := cmp.Or(o.checkPacker(b.Segments), o.checkSingle(b.Segments, o.Pending.Again)); err != nil {
 			return err
 		}
 		if !o.stale(b.Segments) {

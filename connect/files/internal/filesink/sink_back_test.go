@@ -2,7 +2,6 @@ package filesink
 
 import (
 	"errors"
-	"log"
 	"os"
 	"path/filepath"
 	"strings"
@@ -43,16 +42,58 @@ func TestLogGoesBackToTheProbation(t *testing.T) {
 }
 
 func TestLogGoesBackBeforeTheFirstSnapshot(t *testing.T) {
-	var logged strings.Builder
-	defer log.SetOutput(log.Writer())
-	log.SetOutput(&logged)
-	path := filepath.Join(t.TempDir(), "out")
-	for _, incarnation := range []msgid.Incarnation{1, 1, 2} { // two jobs, and the second again
-		s := Bolt(path)().(*RowWriter)
-		must.Do(t, s.Prepare(taskContext(0, 1, incarnation)))
-		publishAndTake(t, s)
-		if warns := strings.Contains(logged.String(), "the log has gone back"); warns != (incarnation > 1) {
-			t.Errorf("incarnation %d logs %q", incarnation, &logged)
+	eachReceipt(t, func(t *testing.T, kind Option) {
+		path := filepath.Join(t.TempDir(), "out")
+		begin := func(run uint64, incarnation msgid.Incarnation) *RowWriter {
+			s, task := Bolt(path, kind)().(*RowWriter), taskContext(0, 1, incarnation).Task()
+			task.Run = run
+			must.Do(t, s.Prepare(fileContext{task}))
+			return s
 		}
+		publishAndTake(t, begin(7, 1))
+		publishAndTake(t, begin(8, 2)) // another job, whose first incarnation has failed
+		again := begin(8, 3)
+		if err := again.Finish(t.Context(), nil); !errors.Is(err, bolt.ErrOutputExists) {
+			t.Errorf("the error is %v", err)
+		}
+		must.Do(t, again.dropNote(again.names.note(receiptNote))) // as the error says
+		publishAndTake(t, begin(8, 4))
+	})
+}
+
+func TestNoStagedFileStays(t *testing.T) {
+	begin := func(path string, index, tasks int, incarnation msgid.Incarnation) *RowWriter {
+		s := Bolt(path)().(*RowWriter)
+		must.Do(t, s.Prepare(taskContext(index, tasks, incarnation)))
+		must.Do(t, s.Execute(t.Context(), fileTuple(t, 1), nil))
+		t.Cleanup(func() { s.Close() })
+		return s
+	}
+	for name, story := range map[string]func(path string) *RowWriter{
+		"of a log that had more incarnations and tasks": func(path string) *RowWriter {
+			must.Get(begin(path, 0, 2, 5).Snapshot())
+			must.Get(begin(path, 1, 2, 5).Snapshot())
+			return begin(path, 0, 1, 1)
+		},
+		"of a predecessor that wakes up": func(path string) *RowWriter {
+			paused, s := begin(path, 0, 1, 1), begin(path, 0, 1, 2)
+			must.Do(t, commit(s))
+			must.Get(paused.Snapshot())
+			return s
+		},
+	} {
+		dir := t.TempDir()
+		s := story(filepath.Join(dir, "out"))
+		must.Do(t, errors.Join(s.Finish(t.Context(), nil), commit(s)))
+		if got := strings.TrimSuffix(names(t, dir), " out.sink.0.published.tmp"); got != "out.00000001" {
+			t.Errorf("%s: the directory has %s", name, got)
+		}
+	}
+
+	dir := t.TempDir()
+	s := begin(filepath.Join(dir, "out"), 0, 1, 1)
+	must.Do(t, errors.Join(s.flush(), s.Close()))
+	if got := names(t, dir); got != "" {
+		t.Errorf("a task that ends before its snapshot leaves %s", got)
 	}
 }

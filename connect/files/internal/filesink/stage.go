@@ -14,12 +14,8 @@ import (
 
 // create begins to stage a part.
 func (o *output) create() (err error) {
-	if slices.ContainsFunc(o.state.Segments, o.foreign) { // a part would have been ended
-		o.Notice("the file of files.Single was begun in another format or with other fields, and gets lines of both: to avoid that, start the topology afresh")
-	} else if slices.ContainsFunc(o.state.Segments, o.doubtful) {
-		o.Notice("the file of files.Single was begun by another program: if that wrote its lines differently, the file gets both kinds; to avoid that, start the topology afresh")
-	}
 	o.file, o.staged, err = o.stage(o.state.Part, o.form)
+	o.unrecorded = true
 	return err
 }
 

@@ -14,7 +14,7 @@
 // A listing compares only both ends of a text. A reader that goes on in another file compares all that it has read.
 //
 //	survey.go      looks at the files           kin.go         orders new ones by names and times
-//	match.go       gives generations homes      continuity.go  warns or fails where a proof is missing
+//	match.go       gives generations homes      continuity.go  fails where records are lost
 //	tracker.go     repeats both until sure      listing.go     gives each task its partitions
 //	successors.go  finds unseen generations     family.go      orders logs that may be rotated files
 package follow

@@ -118,23 +118,16 @@ func (k *families) ready(v *verdict, files []*LogFile) []*LogFile {
 	return slices.DeleteFunc(files, func(f *LogFile) bool { return held[f.log] })
 }
 
-// series returns that of a new file's family; "" if it has none. Own is that of its log, if that is known.
-// It may return a generation that is already read apart from the family, and the log that it may be of.
-func (k *families) series(f *LogFile, own string) (series, apart, log string) {
+// series returns that of a new file's family; "" if it has none.
+func (k *families) series(f *LogFile) string {
 	head := k.head(f)
 	if c := k.newest[head]; c != nil {
-		if series = c.file.series(); own != "" && own != series && head != f.base && c.home == nil {
-			apart, log = f.path, string(c.file.Log)
-		}
-		return series, apart, log
+		return c.file.series()
 	}
 	if all := k.children[head]; len(all) > 0 {
-		series = all[len(all)-1].file.series()
-		if i := slices.IndexFunc(all, func(c *claim) bool { return c.file.series() != series }); i >= 0 && head == f.base {
-			apart, log = string(all[i].file.Log), f.log
-		}
+		return all[len(all)-1].file.series()
 	}
-	return series, apart, log
+	return ""
 }
 
 // before returns the partition for which a new file waits, or nil. Last is that of its log alone.

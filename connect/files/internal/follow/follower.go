@@ -110,11 +110,8 @@ func (r *follower) step(ctx context.Context, into *connect.Batch[source.InPlace,
 		if err == io.EOF {
 			_, h, _ := r.g.state()
 			if r.adopt(h); h.LogFile == nil { // the file may be deleted, and have more than its archive
-				r.endHomeless(ctx)
+				r.g.note(func(file *Evidence) { file.Lost = time.Now().UnixNano() })
 			}
-		}
-		if moved && r.AtEnd() && r.From == r.To && r.To > 0 && r.Buf[r.To-1] != '\n' && !r.Binary && !(r.home.packed && r.home.base == r.home.real) {
-			r.report(ctx, sayCut, r.Path)
 		}
 		if moved || err != nil {
 			return false, err
@@ -162,7 +159,6 @@ func (r *follower) connect(ctx context.Context) (err error) {
 	if h.LogFile == nil {
 		return r.lost(ctx, file, h, max(file.Size, h.length)-done)
 	}
-	r.reportMove(ctx, file, h)
 	// Only the original may still have a writer.
 	original := !h.packed && h.Inode.Number == file.Inode
 	if !h.live && h.length <= done && (!original || h.length <= r.Skip) {

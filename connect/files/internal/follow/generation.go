@@ -96,10 +96,8 @@ type home struct {
 	live     bool
 	yields   string // the partition that ends although it is live; see family.go
 
-	Changed   string  // the path of the original, if that has no longer all that it had, and there is no home
-	shape     anyText // see Evidence
-	doubtful  bool    // other files of the log begin with all that was seen, too
-	truncated bool    // the original has become the next generation's file
+	Changed string  // the path of the original, if that has no longer all that it had, and there is no home
+	shape   anyText // see Evidence
 }
 
 func (g *generation) wake() {

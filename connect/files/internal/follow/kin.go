@@ -107,8 +107,7 @@ func (s *survey) rank(f *LogFile) (r rank) {
 // A sequence is the new files of a log, in the order in which they were written.
 type sequence struct {
 	files   []*LogFile
-	missing string      // a name whose number is left out behind the last known file
-	doubt   [2]*LogFile // neighbours whose numbers and times do not agree on their order
+	missing string // a name whose number is left out behind the last known file
 }
 
 // sequence orders new files. Anchor holds the generation before them, and may be nil; all are the
@@ -155,14 +154,6 @@ func (s *survey) sequence(files, all []*LogFile, anchor *LogFile) (q sequence) {
 		}
 		return cmp.Or(order, byTime(a, b), strings.Compare(a.real, b.real))
 	})
-	if f := files[0]; anchor != nil && f.role != roleLive && s.twin(f) == nil && byTime(anchor, f) > 0 {
-		q.doubt = [2]*LogFile{anchor, f}
-	}
-	for i := 1; i < len(files); i++ {
-		if a, b := files[i-1], files[i]; b.role != roleLive && steps[b] == 0 && ranks[a].row == ranks[b].row && byTime(a, b)*byNumber(a, b) < 0 {
-			q.doubt = [2]*LogFile{a, b}
-		}
-	}
 	return q
 }
 

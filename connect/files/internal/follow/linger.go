@@ -12,7 +12,7 @@ import (
 )
 
 // A writer that is not told of a rotation goes on in the old file, also when that is compressed and deleted. No name
-// leads to these lines. So a file that has ended stays open while it may have a writer, and its growth is reported.
+// leads to these lines. So a file that has ended stays open while it may have a writer, and its growth is a loss.
 
 const (
 	// lingerFor is for a deleted file of which the system does not tell whether it has a writer. It keeps its space.
@@ -27,7 +27,7 @@ type endedFile struct {
 	path, dir string
 	size      int64 // as it was seen last
 	until     time.Time
-	grown     bool // it is deleted, and has grown since the look before
+	grown     bool // no listing finds it, and has grown since the look before
 }
 
 // linger hands the open file over to the tracker, at its end.
@@ -49,6 +49,12 @@ func (r *follower) linger() {
 	}
 }
 
+// inSight reports whether surveys find the file. It may have been moved to where no pattern matches it.
+func (e *endedFile) inSight() bool {
+	_, h, _ := e.of.state()
+	return h.LogFile != nil
+}
+
 // look reports whether the file is still of interest.
 func (e *endedFile) look() bool {
 	written, known := fsys.HasWriter(e.file, e.dir) // first: a writer may append and close
@@ -56,7 +62,7 @@ func (e *endedFile) look() bool {
 	switch {
 	case err != nil:
 		return false
-	case fsys.HasName(info): // a listing finds what is appended to it
+	case fsys.HasName(info) && e.inSight(): // a listing finds what is appended to it
 		e.size = info.Size()
 		return written
 	}
@@ -86,9 +92,9 @@ func (t *tracker) checkEnded() {
 	t.ended = append(t.ended, all...)
 }
 
-// reportOrphaned warns of the deleted files that have grown beyond their archives. One that grew before it was
+// checkOrphaned fails for the deleted files that have grown beyond their archives. One that grew before it was
 // compressed has lost nothing yet, so it lingers on. The caller holds surveying, and took a survey after checkEnded.
-func (t *tracker) reportOrphaned(ctx context.Context) {
+func (t *tracker) checkOrphaned(ctx context.Context) (err error) {
 	for _, e := range t.orphaned {
 		if _, h, _ := e.of.state(); h.LogFile != nil && h.text.Size >= e.size {
 			t.mu.Lock()
@@ -96,10 +102,17 @@ func (t *tracker) reportOrphaned(ctx context.Context) {
 			t.mu.Unlock()
 			continue
 		}
-		t.report(ctx, fmt.Sprint(e.path, e.until), sayOrphaned, e.path)
 		e.file.Close()
+		if err == nil && t.strict() {
+			gone := fmt.Errorf("the file that was %s is deleted or moved out of sight, and its writer still appends "+
+				"to it, so these lines are lost", e.path)
+			const remedy = "have the rotator tell the writer to reopen its log, or add a pattern for the file's new " +
+				"place, and resume; to go on after such losses, declare SkipLost"
+			err = t.lose(ctx, fmt.Sprint(e.path, e.until), gone, remedy)
+		}
 	}
 	t.orphaned = nil
+	return err
 }
 
 // stopLingering closes all files that have ended. The caller holds surveying.

@@ -87,6 +87,7 @@ func (in *Input) join(ctx context.Context) *tracker {
 			t := &tracker{Options: in.Options, task: in.task, binary: in.binary, inputs: make([]*Input, tasks), said: map[string]bool{}}
 			t.apart, t.news = in.task.Parallel > tasks && !in.sole(), t.wakeListings
 			t.last = &survey{of: in.Selection, apart: t.apart, groupOf: func(head []byte) (string, bool) { return t.GroupOf(head, t.binary) }}
+			t.last.of.FollowLinks = in.FollowLinks || !t.strict()
 			return t
 		}
 		if in.shares {
@@ -201,7 +202,7 @@ func (in *Input) List(ctx context.Context, known connect.Known[End]) (l connect.
 		t.wakeOthers(in)
 	}
 	if err == nil {
-		t.reportOrphaned(ctx)
+		err = t.checkOrphaned(ctx)
 	}
 	if err == nil && known.First && !t.verdict.all { // what is left out now would be read from its beginning
 		in.taken, err = t.verdict, bolt.Outage(errors.New("the files keep being renamed while they are listed"))
@@ -216,7 +217,7 @@ func (in *Input) List(ctx context.Context, known connect.Known[End]) (l connect.
 		return l, fsys.Final(err)
 	}
 	in.taken = t.verdict
-	l.Partitions = in.listKnown(ctx, known)
+	l.Partitions = in.listKnown(known)
 	fresh, err := in.listFresh(ctx, known)
 	l.Partitions, t.last.byLog = append(l.Partitions, fresh...), nil
 	return l, err
@@ -229,8 +230,6 @@ func (o *Options) old(f *LogFile) bool { return o.FromEnd || f.role == roleSibli
 func (t *tracker) survey(ctx context.Context, mine func(group string) bool) error {
 	if !t.apart {
 		mine = func(string) bool { return true }
-	} else if t.task.Strategy.InCluster && t.task.Alias.Index == 0 {
-		t.report(ctx, "", SayApart)
 	}
 	t.mu.Lock()
 	first := !slices.ContainsFunc(t.inputs, func(in *Input) bool { return !in.first })
@@ -254,7 +253,7 @@ func (t *tracker) survey(ctx context.Context, mine func(group string) bool) erro
 		return err
 	}
 	t.verdict, t.CalmUntil = &v, time.Time{}
-	calm := t.reportUnread(ctx, &v, mine, max(calmFor, calmShare*time.Since(began)))
+	calm := t.reportUnread(ctx, mine, max(calmFor, calmShare*time.Since(began)))
 	if !t.Poll && t.watch(t.last, v.claims) && v.all && len(v.fresh) == 0 {
 		t.CalmUntil = time.Now().Add(calm)
 	}
@@ -314,10 +313,9 @@ func (t *tracker) refuseOutput(fresh []*LogFile) error {
 
 // listKnown returns the known generations, but for those that have long been gone. Of one that has
 // grown after its end, or has yielded, it returns the next partition.
-func (in *Input) listKnown(ctx context.Context, known connect.Known[End]) (listed []connect.Partition[End]) {
+func (in *Input) listKnown(known connect.Known[End]) (listed []connect.Partition[End]) {
 	t, v := in.Tracker, in.taken
 	gone, inUse := 0, sync.OnceValue(t.last.dirsInUse)
-	newest := sync.OnceValue(func() map[string]*claim { return latest(v.claims, t.seriesOf) })
 	in.ends = nil
 	for _, c := range v.claims {
 		g := c.of
@@ -343,9 +341,6 @@ func (in *Input) listKnown(ctx context.Context, known connect.Known[End]) (liste
 			p.Name, p.Group, p.Start = fmt.Sprint(g.key, "+", part+1), file.Group, known.Positions[c.name]
 			if p.Start.File = &file; !t.apart && in.inherits() {
 				p.Group = in.group(&file)
-			}
-			if h.length > done && newest()[t.seriesOf(string(file.Log))] != c {
-				t.report(ctx, g.key, SayLate, h.path)
 			}
 			c.name, c.ended = p.Name, false // a new generation waits for it
 			in.Generation(p.Name, p.Start, false)
@@ -391,9 +386,8 @@ func (in *Input) listFresh(ctx context.Context, known connect.Known[End]) (liste
 			file.Series = p.file.series()
 		}
 		skipped := known.First && t.old(f)
-		family, apart, of := kin.series(f, file.Series)
 		if !skipped {
-			file.Series = cmp.Or(file.Series, family)
+			file.Series = cmp.Or(file.Series, kin.series(f))
 		}
 		if t.apart || !in.inherits() || file.Series == file.Group {
 			file.Series = ""
@@ -402,9 +396,6 @@ func (in *Input) listFresh(ctx context.Context, known connect.Known[End]) (liste
 		if !known.Mine(in.group(file)) {
 			kin.meet(c)
 			continue
-		}
-		if apart != "" {
-			t.report(ctx, of, SayNumbered, apart, of)
 		}
 		if file.Since = min(t.last.since(before), time.Now().UnixNano()); before != nil {
 			file.Shape = t.last.shapeAfter(before)
@@ -455,6 +446,10 @@ func (t *tracker) inOrder(v *verdict, newest map[string]*claim) (files []*LogFil
 			files, byLog[f.log] = append(files, f), append(byLog[f.log], f)
 		}
 	}
+	patience := max(t.Grace/2, t.HeldAfter) // for a rotator that may be renumbering
+	if t.SkipLost || !t.strict() {
+		patience = t.Grace / 2
+	}
 	sequences, holes := make(map[string]sequence, len(byLog)), map[string]time.Time{}
 	for log, own := range byLog {
 		var anchor *LogFile
@@ -464,7 +459,7 @@ func (t *tracker) inOrder(v *verdict, newest map[string]*claim) (files []*LogFil
 		if sequences[log] = s.sequence(own, s.ofLog(log), anchor); sequences[log].missing == "" {
 			continue
 		}
-		if holes[log] = cmp.Or(t.holes[log], time.Now()); time.Since(holes[log]) < t.Grace/2 { // the rotator may be renumbering
+		if holes[log] = cmp.Or(t.holes[log], time.Now()); time.Since(holes[log]) < patience {
 			delete(byLog, log)
 		}
 	}

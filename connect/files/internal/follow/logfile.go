@@ -26,6 +26,7 @@ type LogFile struct {
 	log  string // the path of the file that it was rotated from, or else its own
 	base string // the same without links
 	role role
+	of   *fsys.Selection // which tells where links may lead
 
 	// What matching makes of it.
 	taken  bool  // it is the home of a generation
@@ -70,10 +71,13 @@ func (f *LogFile) openToRead() (*os.File, error) { return f.openSame(f.packed) }
 // openSame opens the file if it has the inode and the time of birth that the survey saw, and if unchanged is set also
 // its size and time of modification.
 func (f *LogFile) openSame(unchanged bool) (*os.File, error) {
-	file, err := fsys.Open(f.real)
-	if fsys.Absent(err) {
+	file, err := f.of.FenceFor(f.path).Open(f.real)
+	switch {
+	case fsys.Absent(err):
 		return nil, errMoved
-	} else if err != nil {
+	case errors.Is(err, fsys.ErrOutside):
+		return nil, fsys.OutsideError(f.path)
+	case err != nil:
 		return nil, err
 	}
 	info, err := file.Stat()

@@ -19,7 +19,7 @@ func TestArchiveWithAReusedInode(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "a.log.2.gz")
 		must.Do(t, os.WriteFile(path, savedtest.Gzip([]byte("1\n")), 0o666))
 		must.Do(t, os.Chtimes(path, time.Time{}, time.Unix(1_700_000_000, 0)))
-		f := &LogFile{Stat: must.Get(fsys.StatFile(path)), path: path, real: path}
+		f := &LogFile{Stat: must.Get(fsys.StatFile(path)), path: path, real: path, of: new(fsys.Selection)}
 		must.Do(t, f.probe(t.Context(), func([]byte) (string, bool) { return "", false }))
 		must.Do(t, must.Get(f.openToRead()).Close())
 
@@ -35,7 +35,7 @@ func TestArchiveWithAReusedInode(t *testing.T) {
 func TestPlainFileWithAReusedInode(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "a.log")
 	must.Do(t, os.WriteFile(path, []byte("banner\n"), 0o666))
-	f := &LogFile{Stat: must.Get(fsys.StatFile(path)), path: path, real: path}
+	f := &LogFile{Stat: must.Get(fsys.StatFile(path)), path: path, real: path, of: new(fsys.Selection)}
 	must.Do(t, f.probe(t.Context(), func([]byte) (string, bool) { return "", false }))
 
 	must.Do(t, os.WriteFile(path, []byte("banner\n1\n"), 0o666))

@@ -19,8 +19,6 @@ type claim struct {
 	ended, sought, gone bool
 	held                bool     // see generation
 	succeeded           bool     // see markSucceeded
-	unclear             string   // see survey.unclear
-	doubtful            bool     // see home
 	changed             *LogFile // the original or its archive, which has no longer all that it had
 }
 
@@ -185,7 +183,7 @@ func (s *survey) leaveTruncated(ctx context.Context, c *claim) {
 	}
 	oldest := s.sequence(copies, nil, nil).files[0]
 	live.taken, oldest.taken = false, true
-	c.home, c.fit, c.doubtful = oldest, fitLonger, true
+	c.home, c.fit = oldest, fitLonger
 }
 
 func (s *survey) matchByText(ctx context.Context, homeless []*claim) {
@@ -214,12 +212,6 @@ func (s *survey) matchByText(ctx context.Context, homeless []*claim) {
 	}
 	for _, c := range homeless {
 		c.takeLongest(ctx, free)
-		c.doubtful = c.home != nil && c.fit == fitLonger && c.file.Size < Telling && slices.ContainsFunc(s.files, func(f *LogFile) bool {
-			return f.log == c.home.log && f.fits(ctx, &c.file.Fingerprint, false) >= fitLonger && !f.beginsLike(&c.home.Fingerprint)
-		})
-		if c.home != nil && c.fit == fitLonger && s.isOfNeighbour(c.home, c) {
-			c.doubtful = true
-		}
 	}
 }
 

@@ -27,7 +27,7 @@ type Options struct {
 	Grace                          time.Duration
 	FromEnd, OldestFirst, SkipLost bool
 	RereadChanged, SkipChanged     bool
-	HeldAfter                      time.Duration // the time for which a record without its end is no news
+	HeldAfter                      time.Duration // how long a record may lack its end, or a rotated file be missing
 	Poll                           bool          // for tests: as if the file system sent no events
 	// A generation whose file is gone is remembered, so that it is not read again if that comes back.
 	RememberFor time.Duration

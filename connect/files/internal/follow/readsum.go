@@ -53,7 +53,7 @@ func (s readSum) in(ctx context.Context, h home, file *os.File) (_ readSum, err 
 	return now, nil
 }
 
-// compareCopy warns if a home is not the original, and has another text than the one that was read. Open is the home's
+// compareCopy fails if a home is not the original, and has another text than the one that was read. Open is the home's
 // file, if the reader has opened it.
 func (r *follower) compareCopy(ctx context.Context, known *Evidence, h home, open *os.File) (err error) {
 	if known.Read.To == 0 || known.isIn(h.LogFile) && !h.packed {
@@ -72,13 +72,15 @@ func (r *follower) compareCopy(ctx context.Context, known *Evidence, h home, ope
 	case err != nil:
 		return err
 	case now != known.Read:
-		r.report(ctx, sayDiffers, h.path, r.Path, r.position().Line)
+		if err := r.edited(ctx, h.path); err != nil {
+			return err
+		}
 		r.g.note(func(file *Evidence) { file.Read = now })
 	}
 	return nil
 }
 
-// compareOriginal warns if the open file was overwritten in place, where its fingerprint does not look. That cannot be
+// compareOriginal fails if the open file was overwritten in place, where its fingerprint does not look. That cannot be
 // told from an append without reading all again. So it does that only when the text has doubled, and at its end.
 func (r *follower) compareOriginal(ctx context.Context, atEnd bool) error {
 	known := r.evidence()
@@ -99,7 +101,9 @@ func (r *follower) compareOriginal(ctx context.Context, atEnd bool) error {
 	}
 	// A file that was truncated meanwhile holds another generation, which the next read finds out.
 	if still, err := fingerprintOf(r.file, known.Size, nil); err == nil && still == known.Fingerprint {
-		r.report(ctx, sayEdited, r.home.path, r.position().Line)
+		if err := r.edited(ctx, r.home.path); err != nil {
+			return err
+		}
 		r.g.note(func(file *Evidence) { file.Read = now })
 	}
 	return nil

@@ -8,8 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"github.com/askback/askback/connect/files/internal/fsys"
 )
 
 // Files under the usual rotated names are known from the first listing on, so any other one is new. A
@@ -125,23 +123,9 @@ func (s *survey) successors(c *claim, base string) (paths []string) {
 		}
 		if s.shape(path, base) == shape {
 			paths = append(paths, path)
-		} else if h, live := c.home, s.byPath[base]; h != nil && live != nil && s.unclear(path, h, live) {
-			c.unclear = path
 		}
 	}
 	return paths
-}
-
-// unclear reports whether a file of another shape lies between a generation and the live file.
-func (s *survey) unclear(path string, before, live *LogFile) bool {
-	dir, name := filepath.Split(before.real)
-	stem := StemOf(live.real)
-	if f := s.byPath[path]; f != nil && (f.taken || f.role != roleStray) || !strings.HasPrefix(name, stem) ||
-		!strings.HasPrefix(path, dir+name[:min(len(name), len(stem)+1)]) || filepath.Ext(path) != filepath.Ext(name) {
-		return false
-	}
-	st, err := fsys.StatFile(path)
-	return err == nil && st.Bytes > 0 && before.Modified < st.Modified && st.Modified < live.Modified
 }
 
 // numberedFor returns the files near a log that have its name with numbers, and look like no other

@@ -29,7 +29,8 @@ type survey struct {
 	blind   bool              // one of them is missing, so it cannot be watched
 
 	of       fsys.Selection
-	apart    bool // see tracker
+	links    *fsys.Selection // the same, for files that outlast the survey
+	apart    bool            // see tracker
 	last     *survey
 	inodes   map[fsys.Inode]*LogFile
 	logs     map[string]followedLog         // by base
@@ -55,6 +56,7 @@ func (last *survey) next(ctx context.Context, known []*claim) (*survey, error) {
 	s := &survey{
 		byPath: make(map[string]*LogFile, n), dirs: map[string][]string{}, origins: make(map[string]origin, n), shaken: map[string]bool{},
 		entered: map[string]string{}, of: last.of, last: last, inodes: make(map[fsys.Inode]*LogFile, n), logs: make(map[string]followedLog, n), groupOf: last.groupOf,
+		links: cmp.Or(last.links, new(last.of)),
 		apart: last.apart, began: last.began, numbered: map[string]map[string][]string{}, sources: map[string]*LogFile{}, nearby: map[string][]string{}, stats: map[string]fsys.Stat{},
 	}
 	for _, c := range known {
@@ -331,6 +333,7 @@ func (s *survey) add(f *LogFile) *LogFile {
 	} else if s.byPath[f.real] != nil || f.Inode != (fsys.Inode{}) && s.inodes[f.Inode] != nil {
 		return nil
 	}
+	f.of = s.links
 	if f.base == "" {
 		f.base = f.real
 	}

@@ -179,10 +179,7 @@ func (t *tracker) settle(v verdict, survey uint64) {
 			} else if !c.gone {
 				g.missing = time.Now()
 			}
-			if next := t.last.byPath[string(c.file.Base)]; next != nil && next != f {
-				h.truncated = c.file.isIn(next)
-			}
-			h.shape, h.doubtful = t.last.shapeAfter(c), c.doubtful || was.doubtful // only the survey that finds a copy can tell
+			h.shape = t.last.shapeAfter(c)
 			if c.changed != nil {
 				h.Changed = c.changed.path
 			}

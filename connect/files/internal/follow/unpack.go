@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 
+	"github.com/askback/askback/connect/files/internal/fsys"
 	"github.com/askback/askback/internal/connector/plaintext"
 )
 
@@ -37,5 +38,6 @@ func (r cancellable) ReadAt(p []byte, at int64) (int, error) {
 
 // isDamage reports whether an error of an archive's text is the fault of its content.
 func isDamage(ctx context.Context, err error) bool {
-	return err != nil && err != errMoved && ctx.Err() == nil && !errors.As(err, new(*fs.PathError))
+	return err != nil && err != errMoved && !errors.Is(err, fsys.ErrOutside) &&
+		ctx.Err() == nil && !errors.As(err, new(*fs.PathError))
 }

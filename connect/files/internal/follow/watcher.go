@@ -28,8 +28,6 @@ type watcher struct {
 	paths   sync.Mutex
 	files   map[string]watched // of the last survey
 	written map[string]bool    // since that began
-	made    map[string]bool    // lately; true if it was written since
-	deleted []string           // of those
 }
 
 type watched struct {
@@ -78,7 +76,7 @@ func (w *watcher) watch(s *survey, claims []*claim) (complete bool) {
 		if err != nil {
 			return false
 		}
-		w.Events, w.written, w.made = events, map[string]bool{}, map[string]bool{}
+		w.Events, w.written = events, map[string]bool{}
 		w.running.Go(w.run)
 	}
 	watched, added := map[string]bool{}, make(map[string]dirID, len(s.dirs))
@@ -179,35 +177,10 @@ func (w *watcher) grown() (all []*generation) {
 	return all
 }
 
-// fleeting returns the files that were made, written and deleted since the last call.
-func (w *watcher) fleeting() (paths []string) {
-	w.paths.Lock()
-	defer w.paths.Unlock()
-	if !w.stirred.Load() { // the survey has seen the others
-		clear(w.made)
-	}
-	paths, w.deleted = w.deleted, nil
-	return paths
-}
-
-const maxFleeting = 10_000
-
 func (w *watcher) take(e fsnotify.Event) {
 	path := filepath.Clean(e.Name)
 	w.paths.Lock()
 	defer w.paths.Unlock()
-	written, made := w.made[path]
-	switch {
-	case e.Has(fsnotify.Create) && len(w.made) < maxFleeting:
-		w.made[path] = false
-	case e.Has(fsnotify.Write) && made:
-		w.made[path] = true
-	case e.Has(fsnotify.Remove) && written && len(w.deleted) < maxFleeting:
-		w.deleted = append(w.deleted, path)
-		fallthrough
-	case e.Has(fsnotify.Remove | fsnotify.Rename):
-		delete(w.made, path)
-	}
 	switch w.wake(path); {
 	case e.Op == fsnotify.Write:
 		w.written[path] = true

@@ -6,6 +6,7 @@
 //	text.go     its text, decompressed and in UTF-8
 //	stat.go     what the file system says of a file
 //	fence.go    access that no link leads out of a directory
+//	links.go    which files get such a fence
 //	overlap.go  refuses a topology that would read its own output
 //	error.go    the errors, and which of them are outages
 package fsys

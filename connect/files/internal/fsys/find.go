@@ -20,9 +20,12 @@ type Selection struct {
 	Patterns []string
 	Match    []string
 	Exclude  []string
-	Entered  func(dir string)       // if not nil, it is told where find looks
-	Linked   func(path string)      // if not nil, it is told of the links there
-	Keep     func(path string) bool // if not nil, find passes over the entries of a directory that it does not keep
+	// FollowLinks lets a link lead out of its folder, whoever has made it.
+	FollowLinks bool
+
+	Entered func(dir string)       // if not nil, it is told where find looks
+	Linked  func(path string)      // if not nil, it is told of the links there
+	Keep    func(path string) bool // if not nil, find passes over the entries of a directory that it does not keep
 }
 
 func (s Selection) check() error {

@@ -32,3 +32,15 @@ func changeTime(f *os.File) int64 {
 	}
 	return s.Ctim.Nano()
 }
+
+// othersCanWrite reports whether another user than this one and root can make names in a directory. The group of root,
+// and one that has the number of this user, count as having no other members.
+func othersCanWrite(dir fs.FileInfo) bool {
+	s, ok := dir.Sys().(*syscall.Stat_t)
+	if !ok {
+		return true
+	}
+	trusted := func(id uint32) bool { return id == 0 || int(id) == os.Geteuid() }
+	mode := dir.Mode().Perm()
+	return !trusted(s.Uid) || mode&0o002 != 0 || mode&0o020 != 0 && !trusted(s.Gid)
+}

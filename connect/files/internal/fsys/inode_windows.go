@@ -38,3 +38,6 @@ func changeTime(f *os.File) int64 {
 	}
 	return info.changed
 }
+
+// othersCanWrite does not know, so it assumes that they can.
+func othersCanWrite(fs.FileInfo) bool { return true }

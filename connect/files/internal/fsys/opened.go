@@ -9,11 +9,11 @@ import (
 	"io/fs"
 	"os"
 	"syscall"
+	"time"
 
 	"github.com/askback/askback/format"
 	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/connector/scan"
-	"github.com/askback/askback/internal/connector/source/reading"
 )
 
 // An Opened reads the bytes of a listed file, and makes sure that they are those of that file:
@@ -22,23 +22,25 @@ import (
 //	when a task is restored   what the predecessor has read is still there
 //	after each read           both its ends are as they were, which shows a file that is written anew in place
 //	at its end                if it was modified meanwhile, all that was read is still there
+//	at both moments           with KeepsTime, it has not got a later time at the same length
 //
 // A program can set the time of modification back, but not the inode's time of change. That also moves with a new mode,
 // name or host, so it is only a reason to compare checksums.
 type Opened struct {
 	File
-	f        *os.File
-	Ctx      context.Context // of the running call
-	Head     []byte          // its beginning, or all of it: a small file takes one read
-	buf      []byte          // for marks
-	ends     uint32          // the mark of endsBytes, if head is not all
-	Extent   Extent
-	sample   int64
-	Failed   error           // of the last read; a decoder may hide it
-	edited   bool            // perhaps: see noteTime
-	Whole    io.Closer       // see unpackWhole; may be nil
-	unpacker format.Unpacker // of Whole
-	unproven bool            // the text that a predecessor has unpacked is yet to be compared
+	f      *os.File
+	Ctx    context.Context // of the running call
+	Head   []byte          // its beginning, or all of it: a small file takes one read
+	buf    []byte          // for marks
+	ends   uint32          // the mark of endsBytes, if head is not all
+	Extent Extent
+	sample int64
+	Failed error // of the last read; a decoder may hide it
+	// KeepsTime has it fail if it was written to since it was listed; see CheckTime.
+	KeepsTime bool
+	Whole     io.Closer       // see unpackWhole; may be nil
+	unpacker  format.Unpacker // of Whole
+	unproven  bool            // the text that a predecessor has unpacked is yet to be compared
 }
 
 // An Extent is the beginning of a file, as far as it was read.
@@ -99,6 +101,8 @@ func (f File) Open(ctx context.Context, within Fence, sample int64, space []byte
 	switch {
 	case Absent(err):
 		return nil, failure.WithRemedy(fmt.Errorf("%w: %w", ErrChanged, err), putBack)
+	case errors.Is(err, ErrOutside):
+		return nil, OutsideError(f.Path)
 	case errors.Is(err, fs.ErrPermission):
 		return nil, fmt.Errorf("%w: allow it, or leave the file out with Exclude", Outage(err))
 	case err != nil:
@@ -146,7 +150,9 @@ func (o *Opened) has(f io.ReaderAt, mark uint32, sample int64) error {
 
 // Resume takes over what a predecessor has read.
 func (o *Opened) Resume(read Extent) error {
-	o.NoteTime(read.Modified)
+	if err := o.CheckTime(read.Modified); err != nil {
+		return err
+	}
 	if read.Read == 0 { // nothing, or a position of format 1 does not say
 		return nil
 	}
@@ -176,10 +182,6 @@ func (o *Opened) finish() error {
 	if o.Size <= scan.ReadBytes {
 		return nil
 	}
-	if o.NoteTime(o.Extent.Modified); o.edited {
-		reading.TaskOf(o.Ctx).Warn("a file was written to after it was listed",
-			fmt.Errorf("%s has a new time and the same length: unless it was only touched or copied, its records may be of both versions", o.Path))
-	}
 	modified, err := o.modified()
 	if err != nil || modified == o.Extent.Modified && changeTime(o.f) == o.Extent.Changed {
 		return err
@@ -190,26 +192,38 @@ func (o *Opened) finish() error {
 	if err := o.holdsText(); err != nil {
 		return err
 	}
-	return o.holds(o.f, o.Extent)
+	if err := o.holds(o.f, o.Extent); err != nil {
+		return err
+	}
+	return o.checkTime(o.Extent.Modified)
 }
 
-// NoteTime notes a change since an earlier time of the file, if that is known, which neither growth
-// explains nor the mark rules out. Only a checksum of all input, taken before the first record, could tell more.
-func (o *Opened) NoteTime(was int64) {
-	if was == 0 || o.Size <= o.sample {
-		return
+// CheckTime fails if the file was written to after an earlier time of it, and neither growth explains that nor the mark
+// rules out a change. Was is 0 if it is not known. A file that was born after that time is a copy, as on another host.
+func (o *Opened) CheckTime(was int64) error {
+	err := o.checkTime(was)
+	if err == nil {
+		return nil
 	}
-	if info, err := o.f.Stat(); err == nil && info.Size() == o.Size && info.ModTime().UnixNano() != was {
-		o.edited = true
+	if now, _ := StatFile(o.Path); now.Born > was { // after an error it is 0
+		return nil
 	}
+	return o.fail(err)
 }
 
-// NoteLaterThan is NoteTime for a file of which only a bound of its earlier time is known.
-func (o *Opened) NoteLaterThan(bound int64) {
-	now, err := o.modified()
-	if err == nil && now > bound {
-		o.NoteTime(bound)
+func (o *Opened) checkTime(was int64) error {
+	if !o.KeepsTime || was == 0 || o.Size <= o.sample {
+		return nil
 	}
+	info, err := o.f.Stat()
+	if err != nil || info.Size() != o.Size || info.ModTime().UnixNano() <= was {
+		return err
+	}
+	edited := fmt.Errorf("%w: %s was written to after it was listed: it has a new time and the same length",
+		ErrChanged, o.Path)
+	remedy := fmt.Sprintf("to have it read as it is now, give it its time back with touch -m -d %s; or %s",
+		time.Unix(0, was).UTC().Format(time.RFC3339Nano), putBack)
+	return failure.WithRemedy(edited, remedy)
 }
 
 func (o *Opened) modified() (int64, error) {

@@ -14,5 +14,5 @@
 //     the list is found again among the files that are there.
 //   - A task stores its list before its first line. One that was killed sooner takes the list of
 //     another task in its process, or lists anew. Nimbus compares the names on the lists
-//     of different processes, and warns; see package facts.
+//     of different processes, and fails the topology if they differ; see package facts.
 package linesource

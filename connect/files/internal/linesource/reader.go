@@ -98,6 +98,8 @@ func (r *Reader) Open(ctx bolt.Context) error {
 	return nil
 }
 
+func (r *Reader) strict() bool { return rules.Rules(r.task.Rules).RefusesRisks() }
+
 // adopt makes a list the reader's.
 func (r *Reader) adopt(list *FileList) {
 	r.List = list
@@ -248,7 +250,7 @@ func (r *Reader) next() bool {
 
 // stateList lets nimbus compare the list with those of the other tasks: each worker of a cluster makes its own.
 func (r *Reader) stateList() {
-	if !r.settled || r.stated == r.List {
+	if !r.settled || r.stated == r.List || !r.strict() {
 		return
 	}
 	r.stated = r.List
@@ -383,16 +385,27 @@ func (r *Reader) open(at spot) error {
 	if r.space == nil {
 		r.space = make([]byte, scan.ReadBytes+fsys.MarkBuffer)
 	}
-	f, err := r.List.Files[r.number].Open(r.ctx, fsys.Fence{}, r.List.Sample, r.space)
+	file, fence := r.List.Files[r.number], fsys.Fence{}
+	if r.strict() {
+		fence = r.Input.FenceFor(file.Path)
+	}
+	f, err := file.Open(r.ctx, fence, r.List.Sample, r.space)
 	if err != nil {
 		return err
 	}
+	f.KeepsTime = r.strict()
+	listed := r.newest // the list's times may be of a later listing than the position's
 	if r.List.Times != nil {
-		f.NoteTime(r.List.Times[r.number])
+		listed = min(listed, r.List.Times[r.number])
 	}
-	f.NoteLaterThan(r.newest) // the times may be of a later listing than the position's
+	if at.offset == 0 { // else the position has the time
+		err = f.CheckTime(listed)
+	}
+	if err == nil {
+		err = f.Resume(at.read)
+	}
 	var text io.Reader
-	if err = f.Resume(at.read); err == nil {
+	if err == nil {
 		text, r.disk, err = f.Text(at.form, at.offset)
 	}
 	if err != nil {

@@ -2,7 +2,6 @@ package logjoin
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"slices"
 
@@ -15,10 +14,6 @@ import (
 type Joiner struct {
 	Rules
 	open *stream.State[uint8, []openEntry] // by group
-
-	// See split.go.
-	flushed *stream.State[uint8, []flushedEntry] // by group
-	warned  map[string]bool                      // by file
 }
 
 // An openEntry is what one stream of one file has not emitted yet.
@@ -45,18 +40,23 @@ func (j *Joiner) Open(c *stream.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	j.flushed, err = stream.OpenState[uint8, []flushedEntry](c, "flushed")
+	_, err = stream.OpenState[uint8, []flushedEntry](c, "flushed")
 	return err
 }
 
+// A flushedEntry is in a state of release 0.4 that nothing reads. A task must open each state that its snapshot has.
+type flushedEntry struct {
+	File, Stream string
+	Line         int64
+	Partial      bool
+	Gist         []byte
+}
+
 // Take adds a line, or acts on a signal, and emits the entries that are complete then.
-func (j *Joiner) Take(ctx context.Context, l Entry, route Route, out func(Entry)) error {
+func (j *Joiner) Take(l Entry, route Route, out func(Entry)) error {
 	signal := route.Pulse || route.End
 	if !signal && l.Line == 0 {
 		return bolt.Permanent(errors.New("a line has no place in a file: give JoinLog the stream of files.Follow, Read or Watch"))
-	}
-	if !route.Pulse {
-		j.checkSplit(ctx, route.Group, &l)
 	}
 	known, _ := j.open.Get(route.Group)
 	i := slices.IndexFunc(known, func(e openEntry) bool { return e.Entry.File == l.File && e.Entry.Stream == l.Stream })
@@ -74,9 +74,6 @@ func (j *Joiner) Take(ctx context.Context, l Entry, route Route, out func(Entry)
 		for i := 0; i < len(*all); i++ {
 			if e := &(*all)[i]; route.End && e.Entry.File == l.File || route.Pulse && e.pulse(route) {
 				j.flush(e, out)
-				if route.Pulse {
-					j.remember(route.Group, e)
-				}
 				*all, i = slices.Delete(*all, i, i+1), i-1
 			}
 		}

@@ -49,23 +49,7 @@ const (
 	goMark     = "goroutine "
 )
 
-// gistOf returns a short entry that the same lines continue as a text: its marks, and both ends of its last line.
-func gistOf(text []byte) (gist []byte) {
-	for _, mark := range []string{pythonMark, goMark} {
-		if bytes.Contains(text, []byte(mark)) {
-			gist = append(gist, mark+"\n"...)
-		}
-	}
-	const end = 8
-	last := text[bytes.LastIndexByte(text, '\n')+1:]
-	if len(last) > 2*end {
-		gist = append(gist, last[:end]...)
-		last = last[len(last)-end:]
-	}
-	return append(append(gist, last...), '\n')
-}
-
-// AddTraces joins the lines of stack traces. Of the entry it looks only at what gistOf keeps.
+// AddTraces joins the lines of stack traces.
 func (r *Rules) AddTraces() {
 	always := regexp.MustCompile(`^(?:\s|$|Caused by: |(?:[\w$]+\.)+[\w$]*(?:Exception|Error|Throwable)[\w$]*(?::|$)|` +
 		`Traceback \(most recent call last\):|During handling of the above|The above exception was|goroutine \d+ .*\[.*\]:$|\[signal )`)

@@ -28,10 +28,11 @@ type Evidence struct {
 // An Input is a task's part of a ReadSource. The name of a partition is the path of its file.
 type Input struct {
 	*Options
-	Fence    fsys.Fence // of Watch
-	topology string
-	leave    func()   // see reads.enter
-	lengths  sync.Map // by path: the estimated length of a text that is not that of its file
+	Fence     func(path string) fsys.Fence
+	KeepsTime bool // see fsys.Opened
+	topology  string
+	leave     func()   // see reads.enter
+	lengths   sync.Map // by path: the estimated length of a text that is not that of its file
 }
 
 // List looks at the file system only once. After that the positions are the list.
@@ -59,7 +60,7 @@ func (in *Input) List(_ context.Context, known connect.Known[scan.End[Evidence]]
 			continue
 		}
 		start := scan.End[Evidence]{File: &Evidence{Size: f.Size, Mark: f.Mark, Sample: list.Sample}}
-		if f.Size > list.Sample { // see noteTime
+		if f.Size > list.Sample { // see fsys.Opened.CheckTime
 			start.File.Modified = list.Times[i]
 		}
 		l.Partitions = append(l.Partitions, connect.Partition[scan.End[Evidence]]{Name: f.Path, End: f.Size, Start: start, Group: NumberLast(f.Path)})
@@ -107,9 +108,10 @@ func (in *Input) OpenFile(ctx context.Context, name, foundAs string, at scan.End
 	s.Call(foundAs)
 	s.Bound(ctx)
 	r := &Reader{Scanner: s, of: in, seen: at.File, space: fileSpaces.Get().(*[scan.ReadBytes + fsys.MarkBuffer]byte)}
-	if r.file, err = f.Open(ctx, in.Fence, at.File.Sample, r.space[:]); err != nil {
+	if r.file, err = f.Open(ctx, in.Fence(name), at.File.Sample, r.space[:]); err != nil {
 		return nil, fsys.Final(err)
 	}
+	r.file.KeepsTime = in.KeepsTime
 	if err := r.seek(at); err != nil {
 		err = r.blame(err)
 		r.Close()

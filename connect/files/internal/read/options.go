@@ -10,6 +10,7 @@ import (
 	"github.com/askback/askback/connect/files/internal/fsys"
 	"github.com/askback/askback/internal/connector/scan"
 	"github.com/askback/askback/internal/connector/source"
+	"github.com/askback/askback/internal/stored/rules"
 )
 
 // Options are the settings of a source.
@@ -42,5 +43,8 @@ func (s *Options) NewInput(task bolt.Task) (connect.Input[source.InPlace, scan.E
 	if _, err := s.Records.Check(); err != nil {
 		return nil, err
 	}
-	return &Input{Options: s, topology: task.Topology}, nil
+	strict := rules.Rules(task.Rules).RefusesRisks()
+	links := s.Selection
+	links.FollowLinks = links.FollowLinks || !strict
+	return &Input{Options: s, Fence: links.FenceFor, KeepsTime: strict, topology: task.Topology}, nil
 }

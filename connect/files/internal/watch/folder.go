@@ -32,7 +32,7 @@ type Folder struct {
 	reads    *read.Input // which opens the files
 	Fence    fsys.Fence
 	topology string
-	tasks    int
+	strict   bool // see rules.Rules.RefusesRisks
 	released atomic.Pointer[map[string]End]
 
 	// Only List uses these.
@@ -42,7 +42,7 @@ type Folder struct {
 	missing  map[string]time.Time // by partition: since when
 	RestTill time.Time
 	warned   string
-	awaited  map[string]*Sighting // by path: the task's files that are not admitted yet
+	awaited  map[string]*Sighting // by path: the task's complete files that wait for room
 	Taken    []*Sighting          // see hold
 	firstAt  time.Time            // when the first look had ended
 	defers   bool                 // see Defers
@@ -57,8 +57,8 @@ type Sighting struct {
 	fence   fsys.Fence
 	outside bool // the path leads out of the fence
 	id      listing.ID
-	ignored bool // see Folder.ignores
-	others  bool // it is another task's, or was read by one before a rescale
+	ignored bool         // see Folder.ignores
+	fate    listing.Fate // unless it is Pending, the file is another task's, or an inherited cursor has it as read
 	Since   time.Time
 	mark    uint32   // 0 until it is needed
 	holds   string   // the partition whose content it was found to have
@@ -90,7 +90,9 @@ func (f *Folder) movedBelow(root string) (string, error) {
 func (f *Folder) List(ctx context.Context, known connect.Known[End]) (connect.Listing[End], error) {
 	l := connect.Listing[End]{AtOnce: f.AtOnce}
 	began := time.Now()
-	f.Taken = slices.DeleteFunc(f.Taken, func(s *Sighting) bool { return s.letGo(ctx) })
+	if err := f.checkTaken(ctx); err != nil {
+		return l, err
+	}
 	if began.Before(f.RestTill) {
 		for name, at := range known.Positions {
 			l.Partitions = append(l.Partitions, connect.Partition[End]{Name: name, End: at.File.Size})
@@ -111,7 +113,7 @@ func (f *Folder) List(ctx context.Context, known connect.Known[End]) (connect.Li
 			f.lister.Recheck(v.keyOf(d.path))
 			continue
 		}
-		homes, replaced, err := f.claim(ctx, v, d, known)
+		homes, replaced, err := f.claim(v, d, known)
 		switch {
 		case err != nil:
 			return l, fsys.Final(fsys.Outage(err))
@@ -163,7 +165,8 @@ func (f *Folder) isGone(v *folderView, d delivery, since, now time.Time) bool {
 
 // claim marks and returns the files that hold a delivery, or may. Replaced reports that the file
 // has been read, and has other content now.
-func (f *Folder) claim(ctx context.Context, v *folderView, d delivery, known connect.Known[End]) (homes []*Sighting, replaced bool, err error) {
+func (f *Folder) claim(v *folderView, d delivery, known connect.Known[End]) (
+	homes []*Sighting, replaced bool, err error) {
 	_, wasMissing := f.missing[d.name]
 	for _, s := range v.candidates(d) {
 		if !d.isFile(s) {
@@ -182,22 +185,11 @@ func (f *Folder) claim(ctx context.Context, v *folderView, d delivery, known con
 			return nil, false, fmt.Errorf("%w: %s has grown from %d to %d bytes after it was taken for complete, so its last record may have been cut: "+
 				"move it out of the folder, and deliver what follows line %d as a new file; raise Settle, or write under a temporary name", fsys.ErrChanged, s.Path, d.at.File.Size, s.Bytes, d.at.Line)
 		case how == isOverwritten && known.Ended[d.name] && time.Since(s.Since) >= f.Settle:
-			reading.TaskOf(ctx).Warn("a file was overwritten after it was read", f.overwritten(s))
 			return nil, true, nil
 		}
 		s.claimed, homes = true, append(homes, s)
 	}
 	return homes, false, nil
-}
-
-// overwritten says what becomes of a file with new content. The content decides which task reads it. If that task has
-// read the same content before, and has missed what came between, it cannot tell the file from one that was touched.
-func (f *Folder) overwritten(s *Sighting) error {
-	if f.tasks <= 1 {
-		return fmt.Errorf("%s has other content now, and is read whole as a new file", s.Path)
-	}
-	return fmt.Errorf("%s has other content now, and is read whole as a new file; but if it has had that content "+
-		"before, it may not be read again: write each version under a temporary name, and rename it", s.Path)
 }
 
 // Defers is that of source.Capabilities. A file that is still being written does not count.
@@ -208,26 +200,29 @@ func (f *Folder) Defers() bool { return f.defers }
 func (f *Folder) admit(ctx context.Context, v *folderView, known connect.Known[End], l *connect.Listing[End], room int,
 	makesRoom bool) (more bool, err error) {
 	fresh := slices.DeleteFunc(slices.Collect(maps.Values(v.byPath)), func(s *Sighting) bool {
-		return s.claimed || s.others || s.Bytes == 0 || f.leavesOut(s)
+		return s.claimed || s.fate != listing.Pending || s.Bytes == 0 || f.leavesOut(s)
 	})
 	slices.SortFunc(fresh, func(a, b *Sighting) int {
 		return cmp.Or(cmp.Compare(a.Modified, b.Modified), cmp.Compare(a.Path, b.Path))
 	})
-	for _, s := range f.awaited {
-		if now := v.byPath[s.Path]; (now == nil || now.Bytes != s.Bytes || now.Modified != s.Modified) && !slices.ContainsFunc(v.byInode[s.Inode.Number], func(o *Sighting) bool { return o.Born == s.Born }) {
-			reading.TaskOf(ctx).Warn("a file was gone before its turn", fmt.Errorf("%s was removed or replaced, and is not read: if it was temporary, leave such names out with Exclude", s.Path))
-		}
+	if err := f.checkAwaited(ctx, v); err != nil {
+		return false, err
 	}
 	f.awaited, f.defers = map[string]*Sighting{}, false
 	var added fsys.Listing
+	waiting := 0
 	for _, s := range fresh {
-		if s.claimed || s.others { // under another of its names
+		if s.claimed || s.fate != listing.Pending { // under another of its names
 			continue
 		}
-		waits := time.Since(s.Since) < f.Settle || len(added.Files) >= room
+		settled := time.Since(s.Since) >= f.Settle
+		if settled && f.strict && f.lister.Rewritten(new(s.object())) {
+			return false, rewrittenError(s.Path)
+		}
+		waits := !settled || len(added.Files) >= room
 		old := !s.Since.After(f.firstAt)
 		f.defers = f.defers || old && (waits || len(l.Partitions) >= f.Most)
-		if waits && len(f.awaited) >= f.Waiting {
+		if waits && waiting >= f.Waiting {
 			more = true
 			continue
 		}
@@ -242,16 +237,25 @@ func (f *Folder) admit(ctx context.Context, v *folderView, known connect.Known[E
 			more = true
 			continue
 		}
-		mine := known.Mine(group) && !f.lister.ReadBefore(new(s.object()), group)
+		fate := listing.Pending
+		if f.lister.ReadBefore(new(s.object()), group) {
+			fate = listing.Read
+		} else if !known.Mine(group) {
+			fate = listing.Others
+		}
+		mine := fate == listing.Pending
 		if waits || mine && f.heldOpen(ctx, s) {
 			f.lister.Recheck(s.id.Key)
 			if more = true; mine {
+				waiting++
+			}
+			if mine && waits && settled {
 				f.awaited[s.Path] = s
 			}
 			continue
 		}
 		for _, link := range v.candidates(d) {
-			link.claimed, link.others = mine, !mine
+			link.claimed, link.fate = mine, fate
 		}
 		if !mine {
 			continue
@@ -322,22 +326,10 @@ func (f TidiedFolder) Close() error {
 func (f *Folder) Hold(s *Sighting) string {
 	_, known := fsys.BeingWritten(f.Fence, s.Path)
 	if !known && s.File == nil && len(f.Taken) < 256 && runtime.GOOS != "windows" { // which removes no open file
-		s.File, _ = f.Fence.Open(s.Path) // letGo takes nil
+		s.File, _ = f.Fence.Open(s.Path) // checkTaken takes nil
 		s.Since, f.Taken = time.Now(), append(f.Taken, s)
 	}
 	return s.Path
-}
-
-// letGo closes a held file after five minutes, since a deleted one keeps its space, or warns that it has grown.
-func (s *Sighting) letGo(ctx context.Context) bool {
-	if info, err := s.File.Stat(); err == nil && info.Size() > s.Bytes {
-		reading.TaskOf(ctx).Warn("a file has grown after it was taken away", fmt.Errorf("what follows byte %d of %s is not read, and its last record may have been cut: "+
-			"deliver the rest as a new file; raise Settle, or write under a temporary name", s.Bytes, s.Path))
-	} else if err == nil && time.Since(s.Since) < 5*time.Minute {
-		return false
-	}
-	s.File.Close()
-	return true
 }
 
 // tidy takes the files of a partition away if it is released, and reports whether they are gone.

@@ -12,6 +12,7 @@ import (
 	"github.com/askback/askback/connect/files/internal/read"
 	"github.com/askback/askback/internal/connector/listing"
 	"github.com/askback/askback/internal/connector/source"
+	"github.com/askback/askback/internal/stored/rules"
 )
 
 const defaultSettle = 5 * time.Second
@@ -21,7 +22,6 @@ type Options struct {
 	*read.Options
 	Settle        time.Duration
 	Remove        bool
-	FollowLinks   bool
 	MoveTo        *string
 	ForgetAfter   time.Duration // a file that is missing may be on its way to another name
 	Waiting, Most int           // files of a task: those that are not read yet, and all
@@ -50,15 +50,17 @@ func (s *Options) NewInput(task bolt.Task) (connect.Input[source.InPlace, End], 
 	if err != nil {
 		return nil, err
 	}
-	f := &Folder{Options: s, reads: reads.(*read.Input), topology: task.Topology, tasks: task.Parallel}
+	f := &Folder{Options: s, reads: reads.(*read.Input), topology: task.Topology}
+	f.strict = rules.Rules(task.Rules).RefusesRisks()
 	f.lister = listing.New(listing.Config{
 		Task: task.Alias.Index, Tasks: task.Parallel, Most: s.Most, Tidy: s.Remove || s.MoveTo != nil,
-		Choice: fmt.Sprint(s.Patterns, s.Match), Renew: "touch it",
+		Choice: fmt.Sprint(s.Patterns, s.Match), Renew: "touch it", SkipLate: s.SkipLost || !f.strict,
 	})
 	if !s.FollowLinks {
 		f.Fence = fsys.FenceOf(s.Patterns[0])
-		f.reads.Fence = f.Fence
 	}
+	f.reads.Fence = func(string) fsys.Fence { return f.Fence }
+	f.reads.KeepsTime = false // a delivery may be touched
 	if f.lister.Tidy {
 		return TidiedFolder{f}, nil
 	}

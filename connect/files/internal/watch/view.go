@@ -18,10 +18,9 @@ import (
 	"github.com/askback/askback/connect/files/internal/fsys"
 	"github.com/askback/askback/internal/connector/listing"
 	"github.com/askback/askback/internal/connector/source"
-	"github.com/askback/askback/internal/connector/source/reading"
 )
 
-// A folderView is the files of a folder that are not behind a cursor of its lister. It also has those that are not to
+// A folderView is the files of a folder that its lister has not folded. It also has those that are not to
 // be read, since a known file may have such a name.
 type folderView struct {
 	root    string
@@ -116,7 +115,7 @@ func (f *Folder) sight(v *folderView, path string, before *Sighting) (*Sighting,
 	return s, nil
 }
 
-// lookAtAll returns a view of all files, whatever the cursors say. Any goroutine may call it.
+// lookAtAll returns a view of all files, also the folded ones. Any goroutine may call it.
 func (f *Folder) lookAtAll() (*folderView, error) {
 	v, err := f.openView()
 	if err != nil {
@@ -142,7 +141,7 @@ func (f *Folder) lookAtAll() (*folderView, error) {
 // look has the lister take a round.
 func (f *Folder) look(ctx context.Context, known connect.Known[End]) (*folderView, listing.Round, error) {
 	r := listing.Round{Notes: source.NotesOf(ctx), Known: make(map[listing.ID]bool, len(known.Positions))}
-	r.Mine, r.Warn = known.Mine, reading.TaskOf(ctx).Warn
+	r.Mine = known.Mine
 	v, err := f.openView()
 	if err != nil {
 		return nil, r, err
@@ -166,7 +165,7 @@ func (f *Folder) look(ctx context.Context, known connect.Known[End]) (*folderVie
 		v.add(s)
 	}
 	f.Seen = seen
-	f.skipped.Tell(r, f.lister.Address, "its name is hidden or temporary: rename it if it is complete, or "+
+	f.skipped.Tell(ctx, f.lister.Address, "its name is hidden or temporary: rename it if it is complete, or "+
 		"else Exclude it")
 	return v, r, nil
 }
@@ -242,6 +241,13 @@ func (s *Sighting) object() listing.Object {
 	if s.Born == 0 { // the file system does not tell
 		o.Born = s.Modified
 	}
+	switch {
+	case s.Inode.Number == 0:
+	case s.Born == 0: // a later file may get the inode
+		o.Identity = listing.IdentityOf(s.Inode.Number, uint64(s.Modified), uint64(s.Bytes))
+	default:
+		o.Identity = listing.IdentityOf(s.Inode.Number, uint64(s.Born))
+	}
 	return o
 }
 
@@ -249,12 +255,19 @@ func (s *Sighting) object() listing.Object {
 // under all their names. Read has the names of the partitions that have ended.
 func (f *Folder) fold(r listing.Round, all []connect.Partition[End],
 	read map[string][]*Sighting) []connect.Partition[End] {
-	isRead := func(s *Sighting) bool { return s.claimed && read[s.holds] != nil }
+	fate := func(o *listing.Object) listing.Fate {
+		switch s := o.Of.(*Sighting); {
+		case !s.claimed:
+			return s.fate
+		case read[s.holds] == nil:
+			return listing.Pending
+		case r.Notes.GivenUp[s.holds]:
+			return listing.GivenUp
+		}
+		return listing.Read
+	}
 	folded := map[*Sighting]bool{}
-	for _, o := range f.lister.Fold(r, len(all) >= f.Most, func(o *listing.Object) bool {
-		s := o.Of.(*Sighting)
-		return s.others && !s.claimed || isRead(s)
-	}) {
+	for _, o := range f.lister.Fold(r, len(all) >= f.Most, fate) {
 		folded[o.Of.(*Sighting)] = true
 	}
 	return slices.DeleteFunc(all, func(p connect.Partition[End]) bool {

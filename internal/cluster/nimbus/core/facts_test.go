@@ -27,13 +27,11 @@ func TestTasksThatDisagreeWarnOnce(t *testing.T) {
 	unit := func(field, digest uint64) facts.Fact {
 		return facts.Fact{Kind: facts.Unit, Subject: field, Digest: digest, Name: "at"}
 	}
-	const lists = "lines: tasks lines.0 and lines.1 have listed different files"
 	for name, c := range map[string]struct {
 		first, then stated
 		want        string
 	}{
 		"equal lists":         {stated{"lines.0": files(1)}, stated{"lines.1": files(1)}, ""},
-		"other lists":         {stated{"lines.0": files(1)}, stated{"lines.1": files(2)}, lists},
 		"other units":         {stated{"lines.0": unit(1, 1)}, stated{"lines.1": unit(1, 2)}, "field at gets bare"},
 		"other fields":        {stated{"lines.0": unit(1, 1)}, stated{"lines.1": unit(2, 2)}, ""},
 		"other operators":     {stated{"lines.0": unit(1, 1)}, stated{"count.1": unit(1, 2)}, ""},
@@ -49,7 +47,7 @@ func TestTasksThatDisagreeWarnOnce(t *testing.T) {
 		w.report = c.then.report
 		w.pass(2 * time.Second)
 		got := slices.DeleteFunc(w.events, func(e cluster.Event) bool { return e.Kind != cluster.Warning })
-		if len(got) != min(len(c.want), 1) {
+		if w.core.Record("words").Status == cluster.Failed || len(got) != min(len(c.want), 1) {
 			t.Fatalf("%s: the warnings are %v", name, got)
 		}
 		for _, e := range got {
@@ -67,7 +65,7 @@ func TestLastHeartbeatsAreCompared(t *testing.T) {
 	}
 	w.report = stated{"lines.0": {Kind: facts.Files}, "lines.1": {Kind: facts.Files, Digest: 1}}.report
 	w.pass(time.Second)
-	if w.core.Record("words").Status != cluster.Completed || !w.published(cluster.Warning, "different files") {
+	if r := w.core.Record("words"); r.Status != cluster.Failed || !strings.Contains(r.Reason, "different files") {
 		t.Errorf("the events are %v", w.events)
 	}
 }

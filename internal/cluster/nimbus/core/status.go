@@ -92,6 +92,9 @@ const maxReason = 2000
 
 // failureReason returns why a topology cannot go on, "" if it can; and the error of the task that has failed, if one has.
 func (t *topology) failureReason() (reason string, failure *status.Failure) {
+	if t.facts.Failure != "" {
+		return shorten(t.facts.Failure), nil
+	}
 	for p, w := range t.placed {
 		if w.startFailures >= maxStartFailures {
 			return shorten("worker " + slot(p).String() + " cannot run: " + w.process.Error), nil
