@@ -21,6 +21,9 @@ import (
 // stream of each file is joined by itself, and keeps its order. The last entry of a log is emitted at
 // the end of a finished file, or after FollowSource.FlushAfter. Empty entries are left out.
 //
+// Lines must come straight from the source: filter, map and merge the entries instead. Read and Watch
+// join nothing across two files.
+//
 // The state is in the step name+"-join". The step name fails for each piece of an entry above
 // MaxEntry, unless it declares Drop or DeadLetters[LogEntry].
 func JoinLog(lines stream.Stream[LogLine], name string, options ...JoinOption) stream.Stream[LogEntry] {

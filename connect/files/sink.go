@@ -17,7 +17,7 @@ type options struct{ of []filesink.Option }
 func option(of filesink.Option) Option { return func(o *options) { o.of = append(o.of, of) } }
 
 // Single makes one file of the whole output, which appears when the input has ended and replaces a file of that name.
-// If the sink has several tasks, each makes one.
+// If the sink has several tasks, each makes one. A deploy cannot change the format of a file that is begun.
 func Single() Option { return option(filesink.Single()) }
 
 // Roll keeps writing to a part until it has at least n bytes. The default is 0: each snapshot ends a part.

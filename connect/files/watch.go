@@ -24,7 +24,8 @@ type WatchSource[T any] struct {
 //	orders := stream.From(t, "orders", files.Watch(format.CSV[Order](), "/srv/inbox").Delete())
 //
 // It reads each file once, as Read does, when the file has not changed for the time of Settle. It leaves
-// out empty and hidden files, and temporary names such as *.tmp and *.part. A file that is renamed within
+// out empty files, and files and directories whose names begin with . or ~$, are _temporary, or end in ~, .tmp,
+// .temp, .part, .partial, .filepart or .crdownload. A file that is renamed within
 // the folder is not read again, and another file under a known name is read. A file that grows after it
 // was begun, or is gone before its end, fails the topology with ErrChanged. A link that leads out of the folder is
 // left alone, with a warning; see FollowLinks. docs/connect/files.md has the limits.
