@@ -20,7 +20,7 @@ func TestRequests(t *testing.T) {
 	record := standin.Description().Record
 	record.KillAt = time.Now().Add(20 * time.Second)
 	record.Placement = []cluster.Placement{{Supervisor: "host-1"}, {Supervisor: "host-2", Slot: 3}}
-	record.Level, record.Spec.Edges[0].EndsOrder = cluster.Level{Name: "debug"}, true
+	record.Level = cluster.Level{Name: "debug"}
 	for _, verb := range []string{cluster.VerbKill, cluster.VerbActivate, cluster.VerbDeactivate, cluster.VerbRebalance, cluster.VerbRestart, cluster.VerbLevel, cluster.VerbTaskLog} {
 		s.Answer("askback.api.operate."+verb, record)
 	}
@@ -60,9 +60,6 @@ func TestRequests(t *testing.T) {
 		if err != nil || !strings.Contains(out, c.text) {
 			t.Errorf("%s: %v, %s%s; want %q", c.args, err, out, progress, c.text)
 			continue
-		}
-		if strings.Contains(progress, "order ends on its input") != strings.Contains(c.args, "--parallel") {
-			t.Errorf("%s warns %q", c.args, progress)
 		}
 		if !c.check() {
 			t.Errorf("%s does not send its arguments", c.args)

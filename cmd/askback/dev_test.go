@@ -237,7 +237,7 @@ func TestResume(t *testing.T) {
 	if _, err := u.try("submit", program); exitStatus(err) != exitConflict || !strings.Contains(err.Error(), "--resume") {
 		t.Errorf("submitted afresh: status %d, %v", exitStatus(err), err)
 	}
-	u.do("submit", program, "--resume")
+	user{t, []string{"--"}}.do(append([]string{"submit", program, "--resume"}, u.args...)...) // without "bad"
 	emitted := func(d view.Description, operator string) (n uint64) {
 		for _, task := range d.Tasks {
 			if task.Task.Operator == operator {

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -14,7 +13,6 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/client"
 	"github.com/askback/askback/internal/cluster/view"
-	"github.com/askback/askback/internal/savepoint"
 )
 
 func rebalanceCommand() *cobra.Command {
@@ -51,14 +49,9 @@ fails, it goes on as it was.`,
 		var r *cluster.Record
 		var pause time.Duration
 		if len(numbers) > 0 {
-			var before *cluster.Description
-			if before, err = s.Describe(ctx, args[0]); err != nil {
-				return err
-			}
 			var done *client.Outcome
 			if done, err = s.Rescaled(ctx, args[0], numbers, func() { s.doing(args[0] + " is being rescaled") }, s.doing); err == nil {
 				r, pause = done.Record, done.Pause
-				warnOfOrder(s, &before.Record.Spec, &r.Spec)
 			}
 		} else if r, err = s.Rebalance(ctx, args[0], workers); err == nil && r.Move != "" {
 			s.doing("standbys load the state of the tasks that will move")
@@ -84,15 +77,6 @@ fails, it goes on as it was.`,
 		})
 	}
 	return o.command()
-}
-
-// warnOfOrder names the edges on which a rescale has ended order.
-func warnOfOrder(s *session, was, now *cluster.Spec) {
-	for _, e := range now.Edges {
-		if e.EndsOrder && !slices.ContainsFunc(was.Edges, func(old cluster.Edge) bool { return old.EndsOrder && old.From == e.From && old.To == e.To }) {
-			fmt.Fprintln(s.err, printable(fmt.Sprintf("warning: step %q: %s", e.To, savepoint.OrderEnds(e.From, e.To).Detail)))
-		}
-	}
 }
 
 // working returns the number of workers, without those that only keep standbys.

@@ -34,12 +34,6 @@ const (
 	Warning   Action = "warning" // the state moves, but the results may differ
 )
 
-// OrderEnds returns the warning about an edge between operators that has kept order until now.
-func OrderEnds(from, to string) Change {
-	return Change{to, Warning, fmt.Sprintf("order ends on its input from %q, so the values of one key or partition can overtake each other: "+
-		"to keep their order, give it no more tasks than %[1]q and no Rebalance, or let it read by key", from)}
-}
-
 // Changes are the plan of changes from some state to a program.
 type Changes []Change
 

@@ -28,8 +28,6 @@ type Manifest struct {
 	Steps       []Step            `json:"steps"` // by name, also those without state
 	// Flights are known only when the savepoint is complete.
 	Flights []Flight `json:"flights,omitempty"`
-	// Unordered has the reader of each edge on which order ends. Releases 0.1 and 0.2 leave it nil.
-	Unordered []string `json:"unordered,omitzero"`
 	// FormerNames has the earlier names of each step that was renamed, the newest first.
 	FormerNames map[string][]string `json:"former_names,omitempty"`
 	// NewSteps has the steps that the last change of the job's steps has added. A rollback removes them again.
@@ -130,7 +128,7 @@ func (m *Manifest) find(name string) (int, bool) {
 // Add adds the manifest of other tasks of the same topology.
 func (m *Manifest) Add(other *Manifest) {
 	m.ID, m.Topology, m.Job = other.ID, other.Topology, other.Job
-	m.History, m.Spent, m.Unordered = other.History, other.Spent, other.Unordered
+	m.History, m.Spent = other.History, other.Spent
 	m.Incarnation = max(m.Incarnation, other.Incarnation)
 	if other.Created.After(m.Created) {
 		m.Created = other.Created

@@ -1,7 +1,6 @@
 package task
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -25,7 +24,7 @@ func Compare(plan *topology.Plan, was *savepoint.Manifest, choices savepoint.Cho
 	}
 	choices = choices.Recalling(was, steps)
 	_, flights := routesOf(plan, was, choices)
-	return slices.Concat(savepoint.Compare(was, steps, choices), flights, endedOrder(plan, was, choices))
+	return slices.Concat(savepoint.Compare(was, steps, choices), flights)
 }
 
 // MayWrite reports whether a plan has a step of that name for Choices.Again: a typed sink, or a bolt of
@@ -55,42 +54,6 @@ func IsCache(plan *topology.Plan) bool {
 		needed := func(s savepoint.Declared) bool { return !s.Recoverable() }
 		return made.declarer == nil || slices.ContainsFunc(made.outline(op), needed)
 	})
-}
-
-// unordered returns Manifest.Unordered.
-func unordered(plan *topology.Plan) []string {
-	all := []string{}
-	for _, op := range plan.Operators {
-		for _, e := range op.Inputs {
-			if e.EndsOrder() {
-				all = append(all, op.Name)
-			}
-		}
-	}
-	return all
-}
-
-// endedOrder warns of the edges that end order in a plan, and did not before. If the savepoint does
-// not tell, it warns of those whose numbers of tasks change.
-func endedOrder(plan *topology.Plan, was *savepoint.Manifest, choices savepoint.Choices) (all savepoint.Changes) {
-	name := func(op *topology.Operator) string { return cmp.Or(choices.Was(op.Name), op.Name) }
-	rescaled := func(op *topology.Operator) bool {
-		old := was.Step(name(op))
-		return old == nil || old.Tasks != op.Parallel
-	}
-	for _, op := range plan.Operators {
-		var ends savepoint.Changes
-		for _, e := range op.Inputs {
-			if e.EndsOrder() && (was.Unordered != nil || rescaled(op) || rescaled(e.From)) {
-				ends = append(ends, savepoint.OrderEnds(e.From.Name, op.Name))
-			}
-		}
-		before := slices.DeleteFunc(slices.Clone(was.Unordered), func(reader string) bool { return reader != name(op) })
-		if len(ends) > len(before) {
-			all = append(all, ends...)
-		}
-	}
-	return all
 }
 
 // declare returns the steps of an operator: rehearsed with ctx if it can be, and else or without ctx their outline. Like the

@@ -56,7 +56,7 @@ func (d *savepoints) describe(id string) (*savepoint.Manifest, error) {
 		m.Add(&d.remains.manifest)
 	}
 	m.Add(&savepoint.Manifest{Topology: d.cfg.Instance, Job: d.cfg.Job, Created: d.cfg.Now().UTC(), Incarnation: d.incarnation, Steps: steps})
-	m.ID, m.History, m.Spent, m.Unordered = id, d.cfg.History, d.cfg.Spent, unordered(d.cfg.Plan)
+	m.ID, m.History, m.Spent = id, d.cfg.History, d.cfg.Spent
 	return m, err
 }
 

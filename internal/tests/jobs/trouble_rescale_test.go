@@ -380,22 +380,3 @@ func (j *job) killing(t topology.Topology, operator string, times int32) {
 		}
 	}))
 }
-
-func TestDeployWarnsWhereOrderEnds(t *testing.T) {
-	t.Parallel()
-	j := newJob(t)
-	for i, c := range []struct {
-		in, check        int
-		rebalance, warns bool
-	}{{2, 2, false, false}, {2, 4, false, true}, {2, 3, false, false}, {2, 2, false, false}, {2, 2, true, true}, {2, 2, true, false}} {
-		top := stream.New("job")
-		in := stream.Map(from(j, top, "in", 1), "wide", func(n int) int { return n }).Parallel(c.in)
-		if c.rebalance {
-			in = in.Rebalance()
-		}
-		to(j, stream.Map(in, "check", func(n int) int { return n }).Isolate().Parallel(c.check))
-		if j.must(top); strings.Contains(j.told, "warning") != c.warns || c.warns && !strings.Contains(j.told, `check warning order ends on its input from "wide"`) {
-			t.Errorf("run %d reports %s", i, j.told)
-		}
-	}
-}
