@@ -41,7 +41,8 @@ func (r *run) setDurability(opt *natslog.Options) {
 		return
 	}
 	opt.SyncInterval, opt.OnMetadata = syncInterval, r.server.UpdateInventory
-	if !r.opt.syncsOnRequest() {
+	if !r.opt.syncsOnRequest() { // a temporary store has nothing to keep for a power cut
+		opt.Durability = natslog.Durability(r.opt.durability())
 		return
 	}
 	r.logSyncer = r.server.Syncer(natslog.StreamName(opt.Prefix, opt.Topology), logSyncPause, nil)
