@@ -31,6 +31,7 @@ type consumer struct {
 	aside        *kgo.Client // for witnesses, whose fetches would wait behind those of the fetchers
 	decompressor kgo.Decompressor
 	tasks        int
+	lenient      bool          // see rules.Rules.RefusesRisks
 	news         chan struct{} // of all feeds, if one goroutine reads them; else nil
 
 	ctx      context.Context // of the fetchers

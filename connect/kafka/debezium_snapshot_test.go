@@ -5,11 +5,7 @@ package kafka_test
 import (
 	"database/sql"
 	"fmt"
-	"io"
-	"log"
 	"slices"
-	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -21,32 +17,6 @@ import (
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/table"
 )
-
-// A logCopy has what the process has logged since the first call of copyLog.
-type logCopy struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-var copyLog = sync.OnceValue(func() *logCopy {
-	l := new(logCopy)
-	log.SetOutput(io.MultiWriter(log.Writer(), l))
-	return l
-})
-
-func (l *logCopy) Write(line []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.Write(line)
-}
-
-// about returns the lines that name a topic.
-func (l *logCopy) about(topic string) []string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	lines := strings.Split(l.text.String(), "\n")
-	return slices.DeleteFunc(lines, func(line string) bool { return !strings.Contains(line, "topic="+topic) })
-}
 
 // A modalRow has the columns that Debezium writes by its modes.
 type modalRow struct {
@@ -62,7 +32,7 @@ func (r modalRow) String() string {
 func TestDebeziumEngineSnapshots(t *testing.T) {
 	suite.System(t)
 	t.Parallel()
-	logged, pg := copyLog(), pgtest.StartLogical(t)
+	pg := pgtest.StartLogical(t)
 	db := must.Get(sql.Open("pgx", pg.DSN()))
 	t.Cleanup(func() { must.Do(t, db.Close()) })
 	run := func(statement string) {
@@ -93,24 +63,21 @@ func TestDebeziumEngineSnapshots(t *testing.T) {
 		"decimal.handling.mode=string", "time.precision.mode=isostring"))
 	again := slices.Concat(first, anew)
 
-	const warnsOfSnapshot, warnsOfKey = "another snapshot", "another type"
 	type outcome struct {
 		events      []debeziumtest.Event
 		table, form string
-		rows        string // "" if they may be wrong
-		fails       string
-		warns       []string
+		rows, fails string
 	}
 	b := kafkatest.Fake(t, kafkatest.Options{})
 	sideBySide(t, map[string]outcome{
-		"incremental":  {incremental, "plain", "json", "100 200", "", nil},
-		"only the new": {anew, "plain", "json", "100 200", "", nil},
-		"again":        {again, "plain", "bare", "100 200", "", []string{warnsOfSnapshot}},
-		"values":       {anew, "types", "json", "-12.30 -86400000000 -1", "", nil},
-		"scale":        {incremental, "prices", "json", "", "stored by [price] (Decimal=2)", nil},
-		"decimal mode": {again, "prices", "json", "", "(plain), but rows are stored by [price] (Decimal=2)", nil},
-		"time mode":    {again, "days", "json", "", "(IsoDate), but rows are stored by [day] (Date)", nil},
-		"no schema":    {again, "days", "bare", "", "", []string{warnsOfKey, warnsOfSnapshot}},
+		"incremental":  {incremental, "plain", "json", "100 200", ""},
+		"only the new": {anew, "plain", "json", "100 200", ""},
+		"again":        {again, "plain", "bare", "", "another snapshot"},
+		"values":       {anew, "types", "json", "-12.30 -86400000000 -1", ""},
+		"scale":        {incremental, "prices", "json", "", "stored by [price] (Decimal=2)"},
+		"decimal mode": {again, "prices", "json", "", "(plain), but rows are stored by [price] (Decimal=2)"},
+		"time mode":    {again, "days", "json", "", "(IsoDate), but rows are stored by [day] (Date)"},
+		"no schema":    {again, "days", "bare", "", "another type"},
 	}, func(t *testing.T, want outcome) {
 		topic, read := b.Topic(1), rowsAs[centsRow]
 		if want.table == "types" {
@@ -124,12 +91,8 @@ func TestDebeziumEngineSnapshots(t *testing.T) {
 		}
 		w.ends()
 		got := w.rounds()
-		if want.rows != "" && !slices.Equal(got, []string{want.rows}) {
+		if !slices.Equal(got, []string{want.rows}) {
 			t.Errorf("the rounds are\n%q, want\n%q", got, want.rows)
-		}
-		got = logged.about(topic)
-		if !slices.EqualFunc(got, want.warns, strings.Contains) {
-			t.Errorf("the warnings are %q, want %q", got, want.warns)
 		}
 	})
 }

@@ -14,8 +14,6 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect"
-	"github.com/askback/askback/internal/base/guest"
-	"github.com/askback/askback/internal/connector/source/reading"
 )
 
 // listState is what List keeps from one call to the next.
@@ -87,6 +85,7 @@ func (c *consumer) List(ctx context.Context, known connect.Known[position]) (l c
 		}
 		l.Partitions = append(l.Partitions, connect.Partition[position]{Name: name, Start: at, End: end + at.Shift})
 	}
+	c.noteSelection(ctx)
 	l.Final = c.bounded
 	return l, nil
 }
@@ -151,12 +150,7 @@ func (c *consumer) starts(ctx context.Context, m *metadata, ids []partitionID, k
 			return nil, err
 		}
 	}
-	if known.First && c.latest && reading.TaskOf(ctx).Restarted() {
-		guest.Of(ctx).Warn("kafka: the task had ended before its start was stored, "+
-			"so FromLatest begins at the present end, and skips the records since the first start: "+
-			"to read those, begin the source anew with FromTime",
-			"partition", ids[0].String(), "partitions", len(ids))
-	}
+	before := selectionsOf(ctx)
 	starts, had := map[partitionID]position{}, map[string]bool{}
 	for name := range known.Positions {
 		id, _ := parsePartition(name)
@@ -171,12 +165,9 @@ func (c *consumer) starts(ctx context.Context, m *metadata, ids []partitionID, k
 				at.Since, at.SinceEnd = ceilMillis(c.since), highs[id]
 			}
 		case known.First || at.Offset == 0:
-		case had[id.topic] || was.err == nil && int(id.number) >= len(was.leaders):
-			at.Offset = 0 // the topic has grown, so all records of the partition are due, and the cursor misses those that are gone
-		default: // the topic may be new to the source, or only to this task
-			guest.Of(ctx).Warn("kafka: a new partition is read from its earliest record, "+
-				"and those before it are deleted",
-				"partition", id.String(), "offset", at.Offset)
+		case had[id.topic], was.err == nil && int(id.number) >= len(was.leaders), !c.lenient && before.has(id.topic):
+			// The source has been reading the topic, so all records are due. The cursor reports those that are gone.
+			at.Offset = 0
 		}
 		if c.bounded {
 			c.bound(id, &at, ends[id], highs[id])

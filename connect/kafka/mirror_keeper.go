@@ -43,6 +43,7 @@ type copyKeeper struct {
 	storedAt time.Time
 	held     holdings // what the open round has not met yet; nil unless it is compared with the topic
 	follows  bool     // that round is not the mirror's first
+	owns     bool     // all keys of the topic are the mirror's
 	records  []outgoing
 	// deleted has the keys whose tombstones a doubt has held back. They are the mirror's, whoever else writes there.
 	deleted map[string]bool
@@ -57,7 +58,7 @@ const (
 	askEvery = time.Second
 	// unanswered is how long a mirror is in doubt before that is an alert.
 	unanswered = time.Minute
-	// unrenewed is how long it asks for the rows only to write them in another form.
+	// unrenewed is the same for a mirror that asks for the rows only to write them in another form.
 	unrenewed = time.Hour
 )
 
@@ -112,7 +113,7 @@ func (k *copyKeeper) Take(n int) {
 }
 
 // Commit implements sink.Conn.
-func (k *copyKeeper) Commit(ctx context.Context, position string) error {
+func (k *copyKeeper) Commit(ctx context.Context, position string) (err error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	defer clear(k.batch)
@@ -120,8 +121,11 @@ func (k *copyKeeper) Commit(ctx context.Context, position string) error {
 	for i := range k.batch {
 		w := &k.batch[i]
 		if w.op != table.Begin {
-			k.apply(w)
-		} else if err := k.begin(ctx, w, committed); err != nil {
+			err = k.apply(w)
+		} else {
+			err = k.begin(ctx, w, committed)
+		}
+		if err != nil {
 			return err
 		}
 		k.ledger.Serial = w.serial
@@ -132,18 +136,28 @@ func (k *copyKeeper) Commit(ctx context.Context, position string) error {
 // begin begins a round that is the whole table. Committed is the ledger before the running Commit.
 func (k *copyKeeper) begin(ctx context.Context, w *written, committed ledger) error {
 	l := &k.ledger
-	if l.Asks == 0 && k.holds() && k.held == nil && l.Serial != 0 && w.serial == l.Serial+1 {
+	continues := k.holds() && k.held == nil && l.Serial != 0 && w.serial == l.Serial+1
+	if continues && l.Asks == 0 {
 		l.Repeats = true
 		return nil
 	}
+	renews := continues && l.Renews
 	for i := range k.records {
 		k.holdBack(&k.records[i])
 	}
 	k.dropRecords() // the topic does not have them yet, and the table supersedes them
 	*l = committed
+	holds, count := k.holds(), l.Count
+	k.follows = l.Holder != "" || l.Asks != 0
 	held, err := readHoldings(ctx, k.txn.config, k.txn.topic)
 	if bolt.IsPermanent(err) || errors.Is(err, kerr.TopicAuthorizationFailed) {
-		k.warnUnread(err)
+		forgot := k.follows && (l.Holder == "" || l.Holder == noHolder)
+		if holds && count > 0 && !renews || forgot {
+			what := fmt.Sprintf("cannot be read (%v), so the mirror cannot find keys that the table has lost", err)
+			if err := k.keepStale(what, "grant the user the ACL Read on it"); err != nil {
+				return err
+			}
+		}
 		held = holdings{}
 		for key := range k.deleted {
 			held[key] = holding{}
@@ -152,16 +166,28 @@ func (k *copyKeeper) begin(ctx context.Context, w *written, committed ledger) er
 		return err
 	}
 	// Others may write to the topic too. Its keys are the mirror's only if it has as many as the mirror has left there.
-	k.follows = l.Holder != "" || l.Asks != 0
-	owns := k.holds() && int64(len(held)) == l.Count
+	k.owns = holds && int64(len(held)) == count
 	*l = ledger{Holder: k.topic, Form: k.form}
 	if len(held) == 0 {
 		held = nil
 	}
-	if owns && held != nil {
-		l.Count, l.Sweeps = int64(len(held)), true
+	if holds && held != nil {
+		l.Count, l.Sweeps = count, true
 	}
 	k.held = held
+	return nil
+}
+
+// keepStale returns the error of a topic that may keep keys which the table has lost, unless TakeOver accepts them.
+func (k *copyKeeper) keepStale(what, remedy string) error {
+	what = fmt.Sprintf("kafka: topic %s %s", k.txn.topic, what)
+	switch {
+	case k.txn.lenient:
+	case k.txn.takeOver:
+		k.writer.Notice(what + "; TakeOver leaves them there")
+	default:
+		return bolt.Permanent(fmt.Errorf("%s: %s, or declare the sink TakeOver to leave them there", what, remedy))
+	}
 	return nil
 }
 
@@ -176,15 +202,8 @@ func (k *copyKeeper) holdBack(r *outgoing) {
 	k.deleted[string(r.key)] = true
 }
 
-func (k *copyKeeper) warnUnread(err error) {
-	if k.holds() && k.ledger.Count > 0 {
-		k.writer.Notice(fmt.Sprintf("kafka: the mirror cannot read topic %s, so it writes all rows, "+
-			"and keys that the table no longer has stay there: %v", k.txn.topic, err))
-	}
-}
-
 // apply takes a write that is no Begin.
-func (k *copyKeeper) apply(w *written) {
+func (k *copyKeeper) apply(w *written) error {
 	l := &k.ledger
 	switch {
 	case l.Asks != 0 && !l.Renews:
@@ -193,7 +212,7 @@ func (k *copyKeeper) apply(w *written) {
 		k.holdBack(&w.record)
 		k.doubt("it was not left so by the rounds before")
 	case w.op == table.Commit:
-		k.endRound(w.rows)
+		return k.endRound(w.rows)
 	case l.Repeats:
 	case k.held != nil:
 		was, same := k.held.take(&w.record)
@@ -212,28 +231,36 @@ func (k *copyKeeper) apply(w *written) {
 			l.Count--
 		}
 	}
+	return nil
 }
 
 // endRound ends a round after which the table has so many rows.
-func (k *copyKeeper) endRound(rows int64) {
+func (k *copyKeeper) endRound(rows int64) (err error) {
 	l := &k.ledger
-	if l.Sweeps {
-		l.Count -= int64(len(k.held))
-	}
 	for key := range k.held {
-		if l.Sweeps || k.deleted[key] {
-			k.records = append(k.records, outgoing{topic: k.txn.topic, key: []byte(key), millis: -1})
-			delete(k.held, key)
+		if !k.owns && !k.deleted[key] {
+			continue
+		}
+		k.records = append(k.records, outgoing{topic: k.txn.topic, key: []byte(key), millis: -1})
+		delete(k.held, key)
+		if l.Sweeps {
+			l.Count--
 		}
 	}
-	if len(k.held) > 0 && k.follows {
-		k.writer.Notice(fmt.Sprintf("kafka: topic %s has %d keys that the table does not have. They stay, "+
-			"since others may have written them: to be rid of them, write to a new topic", k.txn.topic, len(k.held)))
+	// The keys that are left are those of others if the table has all that the mirror has counted.
+	unaccounted := k.follows && (!l.Sweeps || l.Count > rows)
+	if len(k.held) > 0 && unaccounted {
+		what := fmt.Sprintf("has %d keys that the table lacks, and the mirror cannot tell which are its own", len(k.held))
+		err = k.keepStale(what, "write to a new topic")
+	}
+	if l.Sweeps && !k.owns {
+		l.Count = rows
 	}
 	k.held, k.deleted, l.Sweeps, l.Repeats = nil, nil, false, false
 	if l.Count != rows {
 		k.doubt(fmt.Sprintf("it was given %d rows, and should have %d", l.Count, rows))
 	}
+	return err
 }
 
 // store commits the records and the ledger with a position.
@@ -272,13 +299,13 @@ func (k *copyKeeper) doubt(why string) {
 // showDoubt tells of a new doubt, and makes an alert of one that the job does not answer.
 func (k *copyKeeper) showDoubt() {
 	if k.why != "" {
-		k.writer.Notice(fmt.Sprintf("kafka: topic %s may differ from the job's rows: %s. "+
-			"The mirror compares all rows, and corrects it", k.txn.topic, k.why))
+		k.writer.Notice(fmt.Sprintf("kafka: the mirror compares topic %s with all rows, and corrects it: %s",
+			k.txn.topic, k.why))
 		k.why = ""
 	}
 	when := ""
 	switch {
-	case k.ledger.Asks == 0, k.ledger.Renews:
+	case k.ledger.Asks == 0, k.ledger.Renews && time.Since(k.doubted) < unrenewed:
 	case !rules.Rules(k.task.Rules).MirrorsHeal():
 		when = "drain the job and start it again, which upgrades its log"
 	case time.Since(k.doubted) > unanswered:
@@ -286,7 +313,7 @@ func (k *copyKeeper) showDoubt() {
 			k.writer.Step() + "-rows"
 	}
 	if when != "" {
-		const waits = "kafka: topic %s stays as it is until the job sends all its rows: %s"
+		const waits = "kafka: topic %s is not up to date until the job sends all its rows: %s"
 		k.writer.BadRows(1, fmt.Errorf(waits, k.txn.topic, when))
 	} else if k.alerts {
 		k.writer.BadRows(0, nil)
@@ -308,11 +335,6 @@ func (k *copyKeeper) Due() time.Time {
 func (k *copyKeeper) Tend(ctx context.Context) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.ledger.Renews && time.Since(k.doubted) > unrenewed {
-		k.ledger.Asks, k.ledger.Renews = 0, false
-		k.writer.Notice(fmt.Sprintf("kafka: topic %s has rows in an earlier type or format, and the job has not sent "+
-			"them again: start with --drop-state %s-rows", k.txn.topic, k.writer.Step()))
-	}
 	return k.store(ctx, k.position)
 }
 

@@ -9,6 +9,9 @@ import (
 // copyMark precedes the ledger in the position of a mirror.
 const copyMark = "\nmirror "
 
+// noHolder is stored in the place of an empty Holder.
+const noHolder = "-"
+
 // A ledger is what a mirror stores with each position. Release 0.3 stored only Holder and Count.
 type ledger struct {
 	Holder string `json:"-"` // the name and the id of the topic that has had a Begin
@@ -22,7 +25,7 @@ type ledger struct {
 	Renews bool `json:"renews,omitempty"`
 	// Form stands for the type and the format in which the topic has all rows; 0 if they are unknown.
 	Form uint32 `json:"form,omitempty"`
-	// Sweeps tells that the open round will end with tombstones for keys that only the task's memory has.
+	// Sweeps tells that the open round is compared with keys that only the task's memory has.
 	Sweeps bool `json:"sweeps,omitempty"`
 	// Repeats tells that the open round is the whole table, which the topic has already.
 	Repeats bool `json:"repeats,omitempty"`
@@ -48,7 +51,7 @@ func (l ledger) after(position string) string {
 		return position
 	}
 	if l.Holder == "" {
-		l.Holder = "-"
+		l.Holder = noHolder
 	}
 	rest, _ := json.Marshal(l) // it has only plain fields
 	return fmt.Sprintf("%s%s%s %d %s", position, copyMark, l.Holder, l.Count, rest)

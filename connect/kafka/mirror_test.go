@@ -121,7 +121,7 @@ func TestMirrorReconciles(t *testing.T) {
 	cases := map[string]string{
 		"older savepoint": "savepoint", "older log": "log", "dropped rows": "rows", "afresh": "afresh",
 		"lost position": "position", "shared topic": "shared", "as many rows": "savepoint, as many",
-		"as many dropped rows": "rows, as many",
+		"as many dropped rows": "rows, as many", "shared topic, no stale key": "shared, whole",
 	}
 	sideBySide(t, cases, reconciles(kafkatest.Fake))
 }
@@ -175,6 +175,13 @@ func reconciles(broker func(testing.TB, kafkatest.Options) *kafkatest.Broker) fu
 		case "shared":
 			putRows(b, to, 0, "foreign=1")
 			r.more = []askback.Option{askback.WithDropState("out-rows")}
+			r.launch(mirroring(b, from, sink)).fails("has 2 keys that the table lacks", "TakeOver")
+			r.more, sink = nil, sink.TakeOver()
+			want["goes"], want["foreign"] = "1", "1"
+		case "shared, whole":
+			putRows(b, to, 0, "foreign=1")
+			putRows(b, from, 0, "goes=1")
+			r.more = []askback.Option{askback.WithDropState("out-rows")}
 			want["goes"], want["foreign"] = "1", "1"
 		}
 		mirrors(r.launch(mirroring(b, from, sink)), b, to, want)
@@ -218,6 +225,15 @@ func TestMirrorRenewsRecords(t *testing.T) {
 	r.stop()
 	mirrors(r.launch(before()), b, to, want)
 	r.stop()
+
+	type wider struct {
+		Key  string `json:"-"`
+		Name string `json:"n,omitempty"`
+		More int
+	}
+	widen := func(r textRow) wider { return wider{Key: r.Key, Name: r.Value} }
+	r.launch(mirroringAs(b, from, to, widen, func(w wider) string { return w.Key }))
+	mirrors(r, b, to, map[string]string{"a": `{"n":"1","More":0}`, "same": `{"More":0}`, "foreign": "1"})
 }
 
 func mirroringAs[T any](b *kafkatest.Broker, from, to string, as func(textRow) T, key func(T) string) *stream.Topology {
@@ -227,17 +243,21 @@ func mirroringAs[T any](b *kafkatest.Broker, from, to string, as func(textRow) T
 	return top
 }
 
-// A mirror that may only write to its topic writes all rows.
+// A mirror that may only write to its topic writes all rows, but cannot find stale keys.
 func TestMirrorCannotRead(t *testing.T) {
 	t.Parallel()
 	b := kafkatest.Fake(t, kafkatest.Options{})
 	from, to := b.Topic(1, compact), b.Topic(1)
 	putRows(b, from, 0, "a=1")
-	var refused atomic.Bool
+	var denies, refused atomic.Bool
+	denies.Store(true)
 	b.Fake.ControlKey(kmsg.ListOffsets.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
-		if req.(*kmsg.ListOffsetsRequest).Topics[0].Topic != to || refused.Swap(true) {
+		b.Fake.KeepControl()
+		if req.(*kmsg.ListOffsetsRequest).Topics[0].Topic != to || !denies.Load() {
 			return nil, nil, false
 		}
+		refused.Store(true)
+		denies.Store(false)
 		resp := req.ResponseKind().(*kmsg.ListOffsetsResponse)
 		partitions := []kmsg.ListOffsetsResponseTopicPartition{{ErrorCode: kerr.TopicAuthorizationFailed.Code}}
 		resp.Topics = []kmsg.ListOffsetsResponseTopic{{Topic: to, Partitions: partitions}}
@@ -247,6 +267,12 @@ func TestMirrorCannotRead(t *testing.T) {
 	r.until("the mirror has tried to read", refused.Load)
 	mirrors(r, b, to, map[string]string{"a": "1"})
 	r.stop()
+
+	putRows(b, from, 0, "a", "b=1")
+	denies.Store(true)
+	r.more = []askback.Option{askback.WithDropState("out-rows")}
+	r.launch(mirroring(b, from, rowSink(b, to))).fails("cannot be read", "ACL Read")
+	mirrors(r.launch(mirroring(b, from, rowSink(b, to))), b, to, map[string]string{"b": "1"})
 }
 
 // At the end of its input the step before a mirror sends the whole table once more.

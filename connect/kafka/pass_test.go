@@ -3,11 +3,8 @@
 package kafka_test
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"log"
-	"log/slog"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -158,54 +155,14 @@ func TestRecordSinkRefusesFormats(t *testing.T) {
 	}
 }
 
-// It is not parallel, since it replaces the default logger.
-func warnsOfTimestamps(t *testing.T, start kafkatest.Start) {
-	var logged bytes.Buffer
-	defer log.SetFlags(log.Flags())
-	defer log.SetOutput(log.Writer()) // SetDefault changes these two, and does not change them back
-	defer slog.SetDefault(slog.Default())
-	slog.SetDefault(slog.New(slog.NewTextHandler(&logged, nil)))
-	l := newSinkLab(t, start(t, kafkatest.Options{}))
-	const day = 24 * time.Hour
-	for task, c := range []struct {
-		setting string
-		age     time.Duration
-		timed   bool
-		warning string
-	}{
-		{"retention.ms=86400000", 2 * day, true, "older than the topic's retention.ms"},
-		{"retention.ms=86400000", 2 * day, false, ""},
-		{"retention.ms=86400000", day / 2, true, ""},
-		{"retention.ms=-1", 30 * day, true, ""},
-		{"cleanup.policy=compact", 30 * day, true, ""},
-		{"message.timestamp.type=LogAppendTime", 0, true, "replaces the timestamps"},
-		{"message.timestamp.type=LogAppendTime", 0, false, ""},
-	} {
-		logged.Reset()
-		topic := l.Topic(1, c.setting)
-		sink := kafka.RecordSink(l.config(), format.Text(), topic).Positions(l.positions)
-		if !c.timed {
-			sink.Time(nil)
-		}
-		r := kafka.Record[string]{Key: []byte("k"), Time: time.Now().Add(-c.age)}
-		l.ok(claimSinkTask(l, sink, task, "").Write(t.Context(), "1", r, r))
-		got := logged.String()
-		if strings.Count(got, topic) != min(1, len(c.warning)) || !strings.Contains(got, c.warning) {
-			t.Errorf("%+v: the log has %q", c, got)
-		}
-	}
-	if l.Fake == nil { // the fake takes any timestamp
-		topic := l.Topic(1, "message.timestamp.before.max.ms=60000")
-		sink := kafka.RecordSink(l.config(), format.Text(), topic).Positions(l.positions)
-		old := kafka.Record[string]{Time: time.Now().Add(-time.Hour)}
-		err := claimSinkTask(l, sink, 9, "").Write(t.Context(), "1", old)
-		l.fails(err, bolt.IsPermanent, topic, "raise the topic's message.timestamp.before.max.ms")
-	}
-}
-
-func TestTimestampsOnFake(t *testing.T) { warnsOfTimestamps(t, kafkatest.Fake) }
-
+// The fake takes any timestamp.
 func TestTimestampsOnKafka(t *testing.T) {
 	suite.System(t)
-	warnsOfTimestamps(t, kafkatest.Real)
+	t.Parallel()
+	l := newSinkLab(t, kafkatest.Real(t, kafkatest.Options{}))
+	topic := l.Topic(1, "message.timestamp.before.max.ms=60000")
+	sink := kafka.RecordSink(l.config(), format.Text(), topic).Positions(l.positions)
+	old := kafka.Record[string]{Time: time.Now().Add(-time.Hour)}
+	err := claimSinkTask(l, sink, 0, "").Write(t.Context(), "1", old)
+	l.fails(err, bolt.IsPermanent, topic, "raise the topic's message.timestamp.before.max.ms")
 }

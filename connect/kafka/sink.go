@@ -97,8 +97,8 @@ func (p *Producer[T]) Headers(headers func(T) []Header) *Producer[T] {
 }
 
 // Time gives each record its timestamp. Without it, and for the zero time, that is when the
-// record's transaction begins. The sink warns if the topic replaces timestamps, or if a record is
-// older than the topic's retention.
+// record's transaction begins. The topic's retention counts from this timestamp, and a topic with
+// LogAppendTime replaces it.
 func (p *Producer[T]) Time(of func(T) time.Time) *Producer[T] {
 	p.time = of
 	return p
@@ -168,6 +168,8 @@ func (p *Producer[T]) AtLeastOnce() *Producer[T] {
 
 // TakeOver lets a run that begins afresh follow an earlier run of the topology's name. It writes all its
 // own values, and the earlier run cannot be resumed. Without it such a run fails with bolt.ErrOutputExists.
+//
+// A Mirror with TakeOver also goes on where it cannot tell its own stale keys from those of other writers. They stay.
 func (p *Producer[T]) TakeOver() *Producer[T] {
 	p.takeOver = true
 	return p
@@ -193,6 +195,8 @@ func (p *Producer[T]) open(task bolt.Task) (connect.Output[T, outgoing], error) 
 	// The id is also the key of the position, so its form must never change.
 	id := p.prefix + url.PathEscape(task.Topology) + "/" + url.PathEscape(task.Alias.String())
 	o := &output[T]{of: p, encoder: encoder, txn: txnWriter{sinkSettings: p.sinkSettings, id: id, keyed: p.key != nil, manual: p.partition != nil}}
+	o.txn.lenient = !rules.Rules(task.Rules).RefusesRisks()
+	o.txn.targets.lenient = o.txn.lenient
 	if p.key != nil {
 		if o.keys, err = p.key(rules.Rules(task.Rules)); err != nil {
 			return nil, fmt.Errorf("kafka: the sink's key: %w", err)

@@ -63,7 +63,7 @@ func sinkCases(t *testing.T, start kafkatest.Start) {
 		"unfit_topics":      refusesUnfitTopics,
 		"refused_by_broker": failsWhenBrokerRefuses,
 		"recreated":         writesToRecreatedTopic,
-		"recreated_between": warnsOfRecreatedTopic,
+		"recreated_between": refusesTopicRecreatedBetweenTasks,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -377,13 +377,12 @@ func writesToRecreatedTopic(l *sinkLab) {
 	l.Create(l.topic, 3)
 	ctx, cancel := context.WithTimeout(l.t.Context(), time.Second)
 	defer cancel()
-	if err := s.Write(ctx, "2", "two"); err != nil {
+	if err := s.Write(ctx, "2", "two"); err != nil { // some brokers take the record, and the sink notices later
 		l.fails(err, bolt.IsOutage)
-		if must.Get(openSinkTask(l, l.sink(), 0).Claim(l.t.Context())) == "1" {
-			l.write(claimSinkTask(l, l.sink(), 0, "1"), "2", "two")
-		}
 	}
-	l.has("two")
+	s = openSinkTask(l, l.sink(), 0)
+	must.Get(s.Claim(l.t.Context()))
+	l.fails(s.Write(l.t.Context(), "3", "three"), bolt.IsPermanent, "was recreated")
 }
 
 // A commit whose answer is lost is not sent again, and the next task finds out what became of it.

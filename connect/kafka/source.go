@@ -15,6 +15,7 @@ import (
 	"github.com/askback/askback/connect"
 	"github.com/askback/askback/format"
 	"github.com/askback/askback/internal/connector/source"
+	"github.com/askback/askback/internal/stored/rules"
 )
 
 // Topics is a source that reads committed records from Kafka, for stream.From. Its methods set
@@ -136,10 +137,14 @@ func (s *settings) open(task bolt.Task) (connect.Input[source.InPlace, position]
 		return nil, err
 	}
 	c, err := newConsumer(*s, task.Parallel)
-	if s.reportTo != "" {
-		return reporter{c}, err
+	if err != nil {
+		return nil, err
 	}
-	return c, err
+	c.lenient = !rules.Rules(task.Rules).RefusesRisks()
+	if s.reportTo != "" {
+		return reporter{c}, nil
+	}
+	return c, nil
 }
 
 func (s *settings) decoder(of partitionID) (decodeFunc, error) {
@@ -175,7 +180,8 @@ func (t *Topics[T]) Except(topics ...string) *Topics[T] {
 
 // FromLatest begins at the end of each partition. Like FromTime and FromGroup, it holds when the
 // source first starts: a restored task goes on from its position, and a partition that is found
-// later is read from its beginning.
+// later is read from its beginning. The ends are stored before the source emits a record or counts as
+// caught up, so a job that is ready misses no record that is written afterwards.
 func (t *Topics[T]) FromLatest() *Topics[T] {
 	t.set.latest = true
 	return t

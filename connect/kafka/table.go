@@ -31,8 +31,9 @@ type TableOption uint8
 const (
 	// Bounded ends the table when it is loaded.
 	Bounded TableOption = iota + 1
-	// AcceptLoss goes on with a warning where records are gone, as Topics.AcceptLoss does. The table
-	// then lacks their changes.
+	// AcceptLoss goes on with a warning where the table could differ from what was written, and would otherwise
+	// fail: records are gone, the topic lacks the values of a new field, partitions were added behind unread
+	// records, or Debezium has taken another snapshot or writes the key in another type.
 	AcceptLoss
 	// DropUndecodable drops and counts the records that cannot be decoded. Their keys keep the rows that they had.
 	// Without it, results stay as they are until each such key has a later record.

@@ -54,11 +54,12 @@ func (r *tableReader) readAgain(ctx context.Context) error {
 		return nil
 	}
 
-	if retyped {
-		r.run.Warn("kafka: the type of the table's rows has changed, "+
-			"and the topic may no longer have all their values, "+
-			"so the stored rows are kept. A new field is zero where the topic lacks its value, "+
-			"until that row is written again, as by a snapshot of Debezium", "topic", r.topic)
+	if retyped && r.fields > was.Fields {
+		const what = "gains a field, and its topic no longer has the values of all rows, so that field would be zero " +
+			"until a row is written again"
+		if err := r.risk(what, newTopic); err != nil {
+			return err
+		}
 	}
 	was.Layout = r.layout
 	if expired && was.Grown { // what is left of a key that has moved may be older than its row
@@ -86,11 +87,10 @@ func (r *tableReader) keepDespiteGap(ctx context.Context, t *track) (bool, error
 	if err != nil || !slices.ContainsFunc(ids, func(id partitionID) bool { return firsts[id] > 0 }) {
 		return false, err
 	}
-	what := fmt.Sprintf("kafka: table %q has been behind in %v for longer than delete.retention.ms, "+
+	what := fmt.Sprintf("kafka: table %q has been behind in %v, as for longer than delete.retention.ms, "+
 		"so it may keep rows that were deleted, and the topic no longer has all rows", r.name, t.id)
 	if !r.c.acceptLoss {
-		return false, bolt.Permanent(errors.New(what + ": write all rows to a new topic and read that, " +
-			"or declare kafka.AcceptLoss"))
+		return false, bolt.Permanent(errors.New(what + ": " + newTopic + ", or declare kafka.AcceptLoss"))
 	}
 	r.run.Warn(what + "; AcceptLoss goes on")
 	t.Fresh = time.Now().UnixMilli()

@@ -52,8 +52,10 @@ func (r *tableReader) judge(ctx context.Context, t *track, cause error, limit si
 		r.settle()
 		return nil
 	}
-	if t.event != nil && r.altered(t, e) {
-		return nil
+	if t.event != nil {
+		if altered, err := r.altered(t, e); altered || err != nil {
+			return err
+		}
 	}
 	if len(e.Keep) > 0 && !r.load.Patched {
 		r.load.Patched = true

@@ -131,7 +131,8 @@ func keepsExpiredRows(t *testing.T, b *kafkatest.Broker) {
 	w.stop()
 	deleteBefore(t, b, topic, 0, 2)
 	putUpdate(b, topic, 3, `"name":"c","city":"y"`)
-	w.of(changeRows[personWithCity](b, topic)).was("{1,a} {2,b}", "{1,a,} {2,b,x} {3,c,y}")
+	w.of(changeRows[personWithCity](b, topic)).fails("gains a field", "kafka.AcceptLoss")
+	w.of(changeRows[personWithCity](b, topic, kafka.AcceptLoss)).was("{1,a} {2,b}", "{1,a,} {2,b,x} {3,c,y}")
 }
 
 // expiring has a job read two rows of a type, and stop. Retention then deletes the first.
@@ -217,7 +218,7 @@ func keepsRowsOfEarlierPolicy(t *testing.T, b *kafkatest.Broker) {
 	w, topic := expiring[person](t, b)
 	change := []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("compact")}}
 	must.Get(b.Admin().AlterTopicConfigs(t.Context(), change, topic))
-	w.of(changeRows[personWithCity](b, topic)).was("{1,a} {2,b}", "{1,a,} {2,b,}")
+	w.of(changeRows[personWithCity](b, topic, kafka.AcceptLoss)).was("{1,a} {2,b}", "{1,a,} {2,b,}")
 }
 
 // The table may have missed tombstones, but another load would lose the row that retention has deleted.
@@ -243,7 +244,7 @@ func missesUnreadRows(t *testing.T, b *kafkatest.Broker) {
 	putUpdate(b, topic, 2, `"name":"b"`)
 	putUpdate(b, topic, 3, `"name":"c"`)
 	deleteBefore(t, b, topic, 0, 2)
-	w.of(changeRows[personWithCity](b, topic)).fails("offsets 1 to 1 were deleted")
+	w.of(changeRows[person](b, topic)).fails("offsets 1 to 1 were deleted")
 	w.of(changeRows[personWithCity](b, topic, kafka.AcceptLoss)).becomes("{1,a,} {3,c,}")
 }
 
@@ -256,7 +257,7 @@ func keepsLargeValues(t *testing.T, b *kafkatest.Broker) {
 	w := newWatched(t).of(changeRows[person](b, topic)).becomes("{1,a} {2,b}")
 	w.stop()
 	b.Fake.Compact()
-	w.of(changeRows[personWithCity](b, topic)).becomes("{1,a,x} {2,b,y}")
+	w.of(changeRows[personWithCity](b, topic, kafka.AcceptLoss)).becomes("{1,a,x} {2,b,y}")
 
 	w = newWatched(t).of(changeRows[person](b, topic))
 	w.shows("Name", "of a row that is not there")
@@ -329,4 +330,17 @@ func findsRowByKey(t *testing.T, b *kafkatest.Broker) {
 		}
 		w.stop()
 	}
+}
+
+// Row 2 was deleted while Debezium had no slot.
+func TestAnotherSnapshotFails(t *testing.T) {
+	t.Parallel()
+	b := kafkatest.Fake(t, kafkatest.Options{})
+	topic := b.Topic(1)
+	putUpdate(b, topic, 1, `"name":"a"`)
+	putUpdate(b, topic, 2, `"name":"b"`)
+	w := newWatched(t).of(changeRows[person](b, topic)).becomes("{1,a} {2,b}")
+	putRows(b, topic, 0, `{"id":1}={"op":"r","source":{"snapshot":"true","ts_ms":7,"lsn":7},"after":{"id":1,"name":"c"}}`)
+	w.fails("another snapshot", "new topic", "kafka.AcceptLoss")
+	w.of(changeRows[person](b, topic, kafka.AcceptLoss)).becomes("{1,c} {2,b}")
 }

@@ -15,6 +15,8 @@ import (
 	"github.com/askback/askback/connect"
 	"github.com/askback/askback/internal/base/guest"
 	"github.com/askback/askback/internal/connector/source"
+	"github.com/askback/askback/internal/row"
+	"github.com/askback/askback/internal/stored/rules"
 )
 
 // A loader is the source of a table. To package connect the whole topic is one partition, since a
@@ -24,6 +26,7 @@ type loader struct {
 	name        string // of the table
 	step, topic string
 	layout      uint32 // of the rows
+	fields      int    // how many they have, at any depth
 	ends, drops bool
 	changes     bool // the records are Debezium's
 	textKeys    bool // the key of a row is the bytes of its record's key
@@ -32,38 +35,43 @@ type loader struct {
 // wholeTopic names that partition.
 const wholeTopic = "topic"
 
-func newLoader(s *settings, name, topic string, row reflect.Type, options []TableOption) *loader {
+func newLoader(s *settings, name, topic string, rows reflect.Type, options []TableOption) *loader {
 	step := name + "-topic"
 	s.topics, s.compacted, s.acceptLoss = []string{topic}, true, slices.Contains(options, AcceptLoss)
 	s.orElse = "; to load the table from what the topic has now, start with --drop-state " + step
 	sum := fnv.New32a()
-	describeType(sum, row, nil)
-	l := &loader{set: s, name: name, step: step, topic: topic, layout: sum.Sum32()}
+	fields := describeType(sum, rows, nil)
+	l := &loader{set: s, name: name, step: step, topic: topic, layout: sum.Sum32(), fields: fields}
 	l.ends, l.drops = slices.Contains(options, Bounded), slices.Contains(options, DropUndecodable)
 	return l
 }
 
-// describeType writes what decides how records become values of a type, so not its name.
-func describeType(w io.Writer, t reflect.Type, above []reflect.Type) {
+// describeType writes what decides how records become values of a type, so not its name. It returns the number of
+// its fields.
+func describeType(w io.Writer, t reflect.Type, above []reflect.Type) (fields int) {
 	if fmt.Fprint(w, t.Kind(), "("); slices.Contains(above, t) {
-		return
+		return 0
 	}
 	switch t.Kind() {
 	case reflect.Struct:
 		for f := range t.Fields() {
 			if f.IsExported() || f.Anonymous {
 				fmt.Fprintf(w, "%s %q ", f.Name, f.Tag)
-				describeType(w, f.Type, append(above, t))
+				fields += 1 + describeType(w, f.Type, append(above, t))
 			}
 		}
 	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
-		describeType(w, t.Elem(), append(above, t))
+		fields = describeType(w, t.Elem(), append(above, t))
 	}
 	fmt.Fprint(w, ")")
+	if row.KindOf(t) == row.Null { // it stands for one value
+		return 0
+	}
+	return fields
 }
 
 func (l *loader) source() *connect.Source[source.InPlace] {
-	return connect.NewSource(func(bolt.Task) (connect.Input[source.InPlace, tablePosition], error) {
+	return connect.NewSource(func(task bolt.Task) (connect.Input[source.InPlace, tablePosition], error) {
 		if err := l.set.check(); err != nil {
 			return nil, err
 		}
@@ -75,6 +83,7 @@ func (l *loader) source() *connect.Source[source.InPlace] {
 			return nil, err
 		}
 		c.news, c.lister.ends = make(chan struct{}, 1), map[partitionID]int64{}
+		c.lenient = !rules.Rules(task.Rules).RefusesRisks()
 		return &tableInput{loader: l, c: c}, nil
 	})
 }
@@ -92,7 +101,8 @@ type tablePosition struct {
 type load struct {
 	Topic  string  `json:"topic"`
 	Layout uint32  `json:"layout"`
-	Loaded bool    `json:"loaded"` // a transaction has ended
+	Fields int     `json:"fields,omitempty"` // see loader; 0 if their number is unknown
+	Loaded bool    `json:"loaded"`           // a transaction has ended
 	Places []place `json:"partitions"`
 
 	Bad     bool  `json:"bad,omitempty"`     // the last record of some key gives no row

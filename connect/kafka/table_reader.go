@@ -36,7 +36,7 @@ type tableReader struct {
 	starting bool  // no transaction ends before the records that were there at the start
 	// bad has the keys whose last record gives no row, with the fields at fault; none: all.
 	bad      map[string][]string
-	warnedOf uint32 // the snapshot that noteOrigin has named last
+	accepted uint32 // the snapshot that noteOrigin has passed last
 
 	into *connect.Batch[source.InPlace, tablePosition]
 	at   tablePosition // behind what the running Read has added
@@ -65,12 +65,15 @@ type retention struct {
 	expires    bool          // the brokers may delete the last record of a key
 	compacts   bool          // they may remove a record that has a successor
 	tombstones time.Duration // how long they keep these
+	assumed    bool          // the brokers do not tell that, so it is their default
 	asked      time.Time
 }
 
 const (
 	endRecords = 4096
 	endEvery   = time.Second
+	// keepsUpWithin is how lately a partition must have had no unread record to count as keeping up.
+	keepsUpWithin = 5 * time.Second
 )
 
 // errReload has the reader begin another load. It is permanent, so that a cursor passes it on.
@@ -165,7 +168,7 @@ func (r *tableReader) mark(op uint8) {
 
 // resume goes on with a load at its places.
 func (r *tableReader) resume(l *load) error {
-	r.load = l
+	r.load, l.Fields = l, r.fields
 	for _, p := range l.Places {
 		if err := r.follow(p); err != nil {
 			return err
@@ -222,10 +225,10 @@ func (r *tableReader) discover(ctx context.Context) error {
 		from = 0
 	}
 	if !begins && len(topic.leaders) > len(r.all) {
+		if err := r.checkGrowth(ctx, m); err != nil {
+			return err
+		}
 		r.load.Grown = true
-		r.run.Warn("kafka: partitions were added to the topic of a table, so keys may move. Only timestamps then tell "+
-			"the last record of a key, and a deleted row can return with the next load: "+
-			"copy the rows to a new topic, and read that", "topic", r.topic)
 	}
 	ids := r.partitions(from, len(topic.leaders))
 	// A goal is the high watermark: committed records may lie behind a transaction that is open.
@@ -246,10 +249,43 @@ func (r *tableReader) discover(ctx context.Context) error {
 		r.all[id.number].Goal = goals[id]
 	}
 	if r.listedAt = now; begins {
-		r.load, r.began = &load{Topic: r.topic, Layout: r.layout}, true
+		r.load, r.began = &load{Topic: r.topic, Layout: r.layout, Fields: r.fields}, true
 		r.mark(opClear)
 	}
 	r.load.Loaded, r.at = r.load.Loaded && !r.ends, tablePosition{}
+	return nil
+}
+
+// checkGrowth precedes the reading of added partitions, with which keys move. A table that keeps up applies a key's
+// records as they come. In a backlog only timestamps would tell which one is the last, and producers choose those.
+func (r *tableReader) checkGrowth(ctx context.Context, m *metadata) error {
+	_, ends, err := r.c.ranges(ctx, m, r.partitions(0, len(r.all)))
+	if err != nil {
+		return err
+	}
+	lags := func(t *track) bool {
+		keepsUp := !r.starting && time.Since(time.UnixMilli(t.Fresh)) < keepsUpWithin
+		return !keepsUp && t.at.Offset < ends[t.id]
+	}
+	if !slices.ContainsFunc(r.all, lags) {
+		return nil
+	}
+	return r.risk("has unread records, and partitions were added to its topic, so only timestamps tell the last "+
+		"record of a key that has moved", newTopic)
+}
+
+const newTopic = "write all rows to a new topic and read that"
+
+// risk returns the error of a table that could differ from what was written. Under AcceptLoss it only warns.
+func (r *tableReader) risk(what, remedy string) error {
+	what = fmt.Sprintf("kafka: table %q %s", r.name, what)
+	switch {
+	case r.c.lenient:
+	case r.c.acceptLoss:
+		r.run.Warn(what+"; AcceptLoss goes on", "topic", r.topic)
+	default:
+		return bolt.Permanent(fmt.Errorf("%s: %s, or declare kafka.AcceptLoss", what, remedy))
+	}
 	return nil
 }
 
@@ -277,12 +313,10 @@ func (r *tableReader) askRetention(ctx context.Context) error {
 	millis, err := strconv.ParseInt(configs["delete.retention.ms"], 10, 64)
 	if err != nil {
 		millis = (24 * time.Hour).Milliseconds()
-		r.run.Warn("kafka: the brokers do not tell delete.retention.ms, so the table takes it for a day: "+
-			"grant the user the ACL DescribeConfigs", "topic", r.topic)
 	}
 	policy := strings.TrimSpace(configs["cleanup.policy"])
 	tombstones := time.Duration(min(millis, 1<<42)) * time.Millisecond
-	r.keeps = retention{policy != "compact", policy != "delete", tombstones, time.Now()}
+	r.keeps = retention{policy != "compact", policy != "delete", tombstones, err != nil, time.Now()}
 	return nil
 }
 
@@ -381,7 +415,9 @@ func (r *tableReader) passGap(ctx context.Context, t *track, high int64) error {
 		t.Doubt = high
 	}
 	// A tombstone stays for that long after it was written, and after the row before it was last there.
-	if time.Since(time.UnixMilli(t.Fresh)) < r.keeps.tombstones {
+	// Only a load relies on an assumed time, since another load could do no better.
+	trusted := !r.keeps.assumed || !r.load.Loaded || r.c.lenient
+	if trusted && time.Since(time.UnixMilli(t.Fresh)) < r.keeps.tombstones {
 		return nil
 	}
 	if !r.load.Loaded && r.began { // the next load would fare no better
@@ -392,8 +428,8 @@ func (r *tableReader) passGap(ctx context.Context, t *track, high int64) error {
 	if keeps || err != nil {
 		return err
 	}
-	r.run.Warn("kafka: the table has been behind for longer than delete.retention.ms and may have missed "+
-		"tombstones, so it is loaded again", "partition", t.id.String())
+	r.run.Warn("kafka: the table is loaded again, since it was behind by more than delete.retention.ms, "+
+		"or the brokers do not tell that setting", "partition", t.id.String())
 	return errReload
 }
 

@@ -53,31 +53,38 @@ func (s sighting) precedes(t *track) bool {
 
 // altered reports whether a change event shows that the source's table was altered in a way that the stored rows
 // cannot follow. It has then made the edit a failure.
-func (r *tableReader) altered(t *track, e *edit) bool {
+func (r *tableReader) altered(t *track, e *edit) (bool, error) {
 	var columns []string
 	if t.head.value != nil {
 		columns = t.event.RowColumns()
 	}
 	isNew := t.head.offset >= t.Seen
+	if isNew {
+		if err := r.checkKinds(t); err != nil {
+			return false, err
+		}
+	}
 	if isNew && !r.followsKey(t, e, columns) {
 		e.Key = wholeTable
 		r.fail(t, e, fmt.Sprintf("has the primary key %s, but rows are stored by %s, so it may miss its row: %s",
 			describeKey(t.event.KeyColumns(), t.event.KeyTypes()), r.load.Shape.storedBy(), snapshotAnew), nil)
-		return true
+		return true, nil
 	}
 	if e.Op != opPut {
-		return false
+		return false, nil
 	}
 	if isNew {
-		r.noteOrigin(t)
+		if err := r.noteOrigin(t); err != nil {
+			return false, err
+		}
 	}
 	column := r.vanished(t, columns)
 	if column == "" {
-		return false
+		return false, nil
 	}
 	r.fail(t, e, fmt.Sprintf("lacks column %s, which earlier events had: if it was dropped, remove its field; "+
 		"if it was renamed, give the new name in the field's tag `db`, and have Debezium take a snapshot", column), nil)
-	return true
+	return true, nil
 }
 
 const snapshotAnew = "have Debezium take a snapshot into a new topic, and read that"
@@ -85,20 +92,32 @@ const snapshotAnew = "have Debezium take a snapshot into a new topic, and read t
 // fromLog is the origin of a row that is of no snapshot.
 const fromLog = 1
 
-// noteOrigin warns of a snapshot that follows other rows. Debezium takes one when it has lost its place in the log, and
-// sends no deletes for the time between. We keep the rows that it lacks: a snapshot on demand may have a filter.
-func (r *tableReader) noteOrigin(t *track) {
+// noteOrigin refuses a snapshot that follows other rows. Debezium takes one when it has lost its place in the log, and
+// sends no deletes for the time between. We cannot delete the rows that it lacks: a snapshot on demand may have a filter.
+func (r *tableReader) noteOrigin(t *track) error {
 	origin := max(t.event.Snapshot(), fromLog)
 	again := origin != fromLog && t.Origin != 0 && t.Origin != origin
-	t.Origin = origin
-	if !again || origin == r.warnedOf {
-		return
+	if again && origin != r.accepted {
+		const what = "gets another snapshot from Debezium, and would keep rows that were deleted while Debezium " +
+			"missed changes, as after a lost slot or an interrupted snapshot"
+		if err := r.risk(what, snapshotAnew); err != nil {
+			return err
+		}
+		r.accepted = origin
 	}
-	r.warnedOf = origin
-	r.run.Warn("kafka: Debezium has begun another snapshot. "+
-		"If it has missed changes before that, as after a lost slot "+
-		"or an interrupted snapshot, rows that were deleted meanwhile stay in the table: "+snapshotAnew,
-		"topic", r.topic, "record", fmt.Sprint(t.prefix, t.head.offset))
+	t.Origin = origin
+	return nil
+}
+
+// checkKinds refuses a key that has changed between number and text, if no schema tells what that means.
+func (r *tableReader) checkKinds(t *track) error {
+	s, kinds := &r.load.Shape, t.event.KeyKinds()
+	typed := t.event.KeyTypes() != "" && s.Types != ""
+	if typed || !differ(kinds, s.Kinds) || !slices.Equal(t.event.KeyColumns(), s.Key) {
+		return nil
+	}
+	return r.risk("gets its primary key in another type, so events miss their rows unless an integer has become "+
+		"its text or the reverse", snapshotAnew)
 }
 
 func (s *shape) storedBy() string {
@@ -134,13 +153,6 @@ func (r *tableReader) followsKey(t *track, e *edit, columns []string) bool {
 		return false
 	case columns == nil: // the next event with a row decides
 		return true
-	default:
-		r.run.Warn("kafka: the primary key has other names, and the table takes its columns for renamed. "+
-			"If they were replaced, "+snapshotAnew, "topic", r.topic, "was", s.Key, "is", key)
-	}
-	if same && differ(kinds, s.Kinds) && (types == "" || s.Types == "") {
-		r.run.Warn("kafka: the primary key has another type. Unless an integer has become a text or the reverse, "+
-			"events now miss their rows: "+snapshotAnew, "topic", r.topic, "was", s.Kinds, "is", kinds)
 	}
 	if same {
 		types, kinds = cmp.Or(types, s.Types), cmp.Or(kinds, s.Kinds)

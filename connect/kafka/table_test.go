@@ -184,17 +184,32 @@ func mergesMovedKeys(t *testing.T, b *kafkatest.Broker) {
 	put(0, "a=old")
 	put(1, "b=old")
 	put(1, "c=old")
-	w, log := newWatched(t), new(warningLog)
-	w.more = []askback.Option{askback.WithLogger(log.logger())}
-	w.topic(b, topic).becomes("a=old b=old c=old")
-	log.has(t, "partitions were added", 0)
+	w := newWatched(t).topic(b, topic).becomes("a=old b=old c=old")
+	stopped := newWatched(t).topic(b, topic).becomes("a=old b=old c=old")
+	stopped.stop()
 	b.Grow(topic, 3)
 	put(1, "a=new")
 	put(0, "b=new")
 	put(2, "c")
 	w.becomes("a=new b=new")
-	log.has(t, "partitions were added", 1)
 	newWatched(t).topic(b, topic).was("a=new b=new")
+	stopped.topic(b, topic).fails("partitions were added", "kafka.AcceptLoss")
+	stopped.topic(b, topic, kafka.AcceptLoss).becomes("a=new b=new")
+}
+
+// The brokers do not tell how long they keep a tombstone, and it is much less than their default.
+func TestTableReloadsIfRetentionIsUntold(t *testing.T) {
+	t.Parallel()
+	b := lacking(t, map[kmsg.Key]int16{kmsg.DescribeConfigs: -1})
+	topic := b.Topic(1, compact, "delete.retention.ms=1")
+	putRows(b, topic, 0, "z=1", "a=1", "b=1")
+	w := newWatched(t).topic(b, topic).becomes("a=1 b=1 z=1")
+	w.stop()
+	putRows(b, topic, 0, "a", "c=1")
+	for len(b.Committed(topic)) > 3 { // until the tombstone has expired
+		b.Fake.Compact()
+	}
+	w.topic(b, topic).was("a=1 b=1 z=1", "b=1 c=1 z=1")
 }
 
 func reloadsAfterAbsence(t *testing.T, b *kafkatest.Broker) {

@@ -30,11 +30,11 @@ type txnWriter struct {
 	keyed   bool
 	manual  bool // records name their partitions
 	mirrors bool // a copyKeeper uses it, which fills a new topic itself
+	lenient bool // see rules.Rules.RefusesRisks
 
 	client   *kgo.Client     // nil before Claim
 	checked  map[string]bool // topics of records
 	listed   map[string]bool // see awaitListed
-	times    timeWatch
 	targets  targetWatch
 	inCommit map[string]bool // see noteTargets
 	batch    []kgo.Record
@@ -43,7 +43,6 @@ type txnWriter struct {
 	blind    bool  // the brokers do not tell when a transaction is complete
 
 	unmarked map[topicPartition]lastWrite // where a marker is yet to be made sure of; see followCommit
-	doubted  map[string]bool              // see warnMayHang
 
 	facts map[string]topicFacts // only the goroutine that encodes uses them
 
@@ -80,7 +79,7 @@ func (w *txnWriter) Claim(ctx context.Context) (position string, err error) {
 		return "", bolt.Permanent(fmt.Errorf("kafka: %w", err))
 	}
 	w.checked, w.listed, w.facts = map[string]bool{}, map[string]bool{}, map[string]topicFacts{}
-	w.inCommit, w.unmarked, w.doubted = map[string]bool{}, map[topicPartition]lastWrite{}, map[string]bool{}
+	w.inCommit, w.unmarked = map[string]bool{}, map[topicPartition]lastWrite{}
 	replicas := 1
 	if w.topic != "" {
 		if replicas, err = w.checkTopic(ctx, w.topic); err != nil {
@@ -88,7 +87,6 @@ func (w *txnWriter) Claim(ctx context.Context) (position string, err error) {
 		}
 	}
 	if w.atLeastOnce {
-		w.targets.compare(ctx, w.topic)
 		return "", nil
 	}
 	if err := w.preparePositions(ctx, replicas); err != nil {
@@ -105,14 +103,10 @@ func (w *txnWriter) Claim(ctx context.Context) (position string, err error) {
 	if err != nil {
 		return "", w.explainWrite("claim the transactional id "+w.id, err)
 	}
-	if err := w.refuseHanging(ctx); err != nil {
+	if err := w.refuseHanging(ctx, w.topic); err != nil {
 		return "", err
 	}
-	position, err = w.readPosition(ctx)
-	if !w.mirrors {
-		w.targets.compare(ctx, w.topic)
-	}
-	return position, err
+	return w.readPosition(ctx)
 }
 
 func (w *txnWriter) options() []kgo.Opt {
@@ -151,16 +145,20 @@ func (w *txnWriter) Commit(ctx context.Context, records []outgoing, position str
 			if _, err := w.checkTopic(ctx, topic); err != nil {
 				return err
 			}
-			if err := w.warnOfHanging(ctx, topic); err != nil {
+			if err := w.refuseHanging(ctx, topic); err != nil {
 				return err
 			}
 		}
 		last = records[i].topic
 	}
-	w.followCommit(ctx, w.timeout) // the brokers take no records before the markers anyway
+	if err := w.confirmMarkers(ctx); err != nil { // the brokers take no records before the markers anyway
+		return err
+	}
 	ctx, cancel := context.WithTimeout(ctx, w.timeout)
 	defer cancel()
-	w.noteTargets(ctx, records)
+	if err := w.noteTargets(ctx, records); err != nil {
+		return err
+	}
 	if w.atLeastOnce {
 		return w.produce(ctx, records, "")
 	}
@@ -183,7 +181,9 @@ func (w *txnWriter) Commit(ctx context.Context, records []outgoing, position str
 		return w.explainWrite("commit a transaction of "+w.id, err)
 	}
 	w.open = false
-	w.followCommit(ctx, time.Second)
+	if err := w.followCommit(ctx, time.Second); bolt.IsPermanent(err) { // the next commit waits for a leader
+		return err
+	}
 	return nil
 }
 
@@ -195,7 +195,6 @@ func (w *txnWriter) produce(ctx context.Context, records []outgoing, position st
 		r, at := &records[i], now
 		if r.millis >= 0 {
 			at = time.UnixMilli(r.millis)
-			w.times.check(ctx, r.topic, at, now)
 		}
 		w.batch = append(w.batch, kgo.Record{Topic: r.topic, Partition: r.partition, Key: r.key, Value: r.value, Headers: r.headers, Timestamp: at})
 	}

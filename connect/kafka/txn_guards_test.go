@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
-	"strings"
 	"testing"
 	"time"
 
@@ -13,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/base/guest"
 )
 
 func TestNoCommitBeforeTheClientListsItsPartitions(t *testing.T) {
@@ -63,30 +60,21 @@ func TestNoCommitAfterAnUnansweredRequest(t *testing.T) {
 	}
 }
 
+// A position has the newest topics, and a snapshot the others.
 func TestRemembersManyTopics(t *testing.T) {
-	var log strings.Builder
-	ctx, leave := guest.Enter(t.Context(), slog.New(slog.NewTextHandler(&log, nil)))
-	defer leave()
-	write := func(w *targetWatch, topic string, id byte) {
-		w.see(topic, topicID{id})
-		w.compare(ctx, topic)
-		w.write(ctx, topic)
-	}
 	var before, after targetWatch
-	for i := range maxTargets {
-		write(&before, fmt.Sprint("topic-", i), 1)
+	for i := range headerTargets + 2 {
+		before.see(fmt.Sprint("topic-", i), topicID{1})
+		before.write(fmt.Sprint("topic-", i))
+		if i == 1 {
+			after.Learn(before.Known())
+		}
 	}
 	after.load(&kgo.Record{Headers: before.headers()})
-	write(&after, "topic-1", 1)
-	if log.Len() > 0 {
-		t.Fatalf("the log is %q, want none", &log)
-	}
-	write(&after, "topic-0", 2)
-	write(&after, "one more", 1)
-	write(&after, "two more", 1)
-	for _, text := range []string{"was recreated", "more topics than it can remember"} {
-		if strings.Count(log.String(), text) != 1 {
-			t.Errorf("the log is %q, want %q once", &log, text)
+	for topic, id := range map[string]byte{"topic-0": 2, "topic-1": 1, "topic-4097": 2} {
+		after.see(topic, topicID{id})
+		if err := after.compare(topic); (err != nil) != (id == 2) {
+			t.Errorf("%s with id %d: %v", topic, id, err)
 		}
 	}
 }

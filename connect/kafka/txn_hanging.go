@@ -3,6 +3,7 @@ package kafka
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -11,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/base/guest"
 	"github.com/askback/askback/internal/base/retry"
 )
 
@@ -19,57 +19,39 @@ import (
 // leaves such records in a partition that has no leader just then. Our next marker there decides them, perhaps the
 // other way, and leaves no trace of that. So we look before each transaction, and not now and then.
 
-const hangingHelp = `see "A hanging transaction" in docs/connect/kafka-sink.md`
+const hangingHelp = `see "A hanging transaction" in docs/connect/kafka.md`
 
-// refuseHanging looks for hanging records in the topic given to Sink.
-func (w *txnWriter) refuseHanging(ctx context.Context) error {
-	if w.topic == "" {
-		return nil
-	}
-	in, offset, err := w.findHanging(ctx, w.topic)
-	if err != nil || offset < 0 {
-		return err
-	}
-	return w.hanging(in.topic, in.partition, offset)
-}
-
-// warnOfHanging looks for them in a topic that a record names, before the incarnation first writes there.
-func (w *txnWriter) warnOfHanging(ctx context.Context, topic string) error {
-	if w.atLeastOnce {
-		return nil
-	}
-	in, offset, err := w.findHanging(ctx, topic)
-	if err == nil && offset >= 0 {
-		guest.Of(ctx).Warn("kafka: records of an earlier transaction hang, since they have no marker. "+
-			"The task's next transaction in that partition decides them, perhaps the wrong way: "+hangingHelp,
-			"topic", in.topic, "partition", in.partition, "offset", offset)
-	}
-	return err
-}
-
-// findHanging returns where records of an earlier incarnation hang in a topic; the offset is -1 if it finds none.
+// refuseHanging looks for records of an earlier incarnation that hang in a topic, before this one first writes there.
 // The request needs the ACL Read, so its error is no reason to stop.
-func (w *txnWriter) findHanging(ctx context.Context, topic string) (in topicPartition, offset int64, err error) {
+func (w *txnWriter) refuseHanging(ctx context.Context, topic string) error {
+	if topic == "" || w.atLeastOnce || w.lenient && topic != w.topic {
+		return nil
+	}
 	t, _, err := w.layout(ctx, topic)
 	if err != nil {
-		return in, -1, w.explainWrite("find topic "+topic, err)
+		return w.explainWrite("find topic "+topic, err)
 	}
 	var partitions []int32
 	for _, p := range t.Partitions {
 		partitions = append(partitions, p.Partition)
-		if p.Leader < 0 && w.now.number > 0 { // else the producer has had no transaction
-			w.warnMayHang(ctx, topicPartition{topic, p.Partition})
+		if p.Leader < 0 && w.now.number > 0 && !w.lenient { // at epoch 0 the producer has had no transaction
+			return w.leaderless(topicPartition{topic, p.Partition})
 		}
 	}
 	for _, p := range w.producersOf(ctx, topic, partitions...) {
 		for _, a := range p.ActiveProducers {
 			earlier := a.ProducerID == w.now.producer && a.ProducerEpoch < int32(w.now.number)
 			if earlier && a.CurrentTxnStartOffset >= 0 {
-				return topicPartition{topic, p.Partition}, a.CurrentTxnStartOffset, nil
+				return w.hanging(topic, p.Partition, a.CurrentTxnStartOffset)
 			}
 		}
 	}
-	return in, -1, nil
+	return nil
+}
+
+// leaderless is the outage of a partition that cannot be examined.
+func (w *txnWriter) leaderless(in topicPartition) error {
+	return w.explainWrite(fmt.Sprintf("look for hanging records in %s/%d", in.topic, in.partition), errNoLeader)
 }
 
 func (w *txnWriter) hanging(topic string, partition int32, offset int64) error {
@@ -121,42 +103,57 @@ func (w *txnWriter) noteWrites(records []kgo.Record) {
 	}
 }
 
-// followCommit waits for the markers of the last commit, and warns if one may be missing. If the brokers do not
-// answer in time, the next call goes on.
+// confirmMarkers precedes a transaction. It waits while a partition of the last commit has no leader.
+func (w *txnWriter) confirmMarkers(ctx context.Context) error {
+	if len(w.unmarked) == 0 {
+		return nil
+	}
+	pauses := retry.Policy{Min: 10 * time.Millisecond, Max: longestPause, For: w.timeout, Again: bolt.IsOutage}
+	return retry.Do(ctx, pauses, func() error { return w.followCommit(ctx, w.timeout) })
+}
+
+// followCommit waits for the markers of the last commit. Its error is permanent if one is missing, and an outage if a
+// partition has no leader to ask. After an outage, or if the brokers do not answer in time, the next call goes on.
 //
 // It asks for the leaders, which needs no ACL and costs one request. Only a partition that may have had none is
 // examined.
-func (w *txnWriter) followCommit(ctx context.Context, patience time.Duration) {
+func (w *txnWriter) followCommit(ctx context.Context, patience time.Duration) (outage error) {
 	if len(w.unmarked) == 0 {
-		return
+		return nil
 	}
 	within, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	coordinator := w.awaitMarkers(within)
-	if w.blind { // such brokers are older than the defect
+	if w.blind || w.lenient { // brokers that do not tell are older than the defect
 		clear(w.unmarked)
+		return nil
 	}
 	if coordinator == nil {
-		return
+		return nil
 	}
 	topics, err := w.unmarkedTopics(within, coordinator)
 	if err != nil {
-		return
+		return nil
 	}
+	waiting := map[topicPartition]lastWrite{}
 	for _, t := range topics {
 		for _, p := range t.Partitions {
 			to := topicPartition{*t.Topic, p.Partition}
 			switch last, written := w.unmarked[to]; {
 			case !written:
 			case p.Leader < 0:
-				w.warnMayHang(ctx, to)
+				waiting[to], outage = lastWrite{offset: last.offset}, w.leaderless(to)
 			case p.LeaderEpoch >= last.lapse:
 				w.client.ForceMetadataRefresh() // its epoch may only be old
-				w.examine(ctx, to, last.offset)
+				if err := w.examine(ctx, to, last.offset); err != nil {
+					return err
+				}
 			}
 		}
 	}
 	clear(w.unmarked)
+	maps.Copy(w.unmarked, waiting)
+	return outage
 }
 
 // awaitMarkers waits until the coordinator has written the markers of the commit, which takes a few milliseconds. It
@@ -200,25 +197,27 @@ func (w *txnWriter) unmarkedTopics(ctx context.Context, coordinator *kgo.Broker)
 	return slices.DeleteFunc(resp.Topics, func(t kmsg.MetadataResponseTopic) bool { return t.Topic == nil }), nil
 }
 
-// examine warns unless a committed record at an offset has its marker. It does not fail: the next commit in that
-// partition makes all right, and a restart would prevent that.
-func (w *txnWriter) examine(ctx context.Context, to topicPartition, offset int64) {
+// examine fails the job unless a committed record at an offset has its marker. A restart would not do: without the ACL
+// Read the next incarnation could not see the record, and its first abort would take it along.
+func (w *txnWriter) examine(ctx context.Context, to topicPartition, offset int64) error {
 	ctx, cancel := context.WithTimeout(ctx, w.timeout)
 	defer cancel()
 	told := w.producersOf(ctx, to.topic, to.partition)
 	if len(told) != 1 || told[0].ErrorCode != 0 {
-		if !w.stabilizes(ctx, to, offset) {
-			w.warnMayHang(ctx, to)
+		if w.stabilizes(ctx, to, offset) {
+			return nil
 		}
-		return
+		return bolt.Permanent(fmt.Errorf("kafka: %s/%d may have had no leader when a transaction of %s ended, "+
+			"and consumers cannot read past offset %d: grant the user the ACL Read on the topic, "+
+			"so that the sink can look for its marker, and resume", to.topic, to.partition, w.id, offset))
 	}
 	for _, a := range told[0].ActiveProducers {
 		if start := a.CurrentTxnStartOffset; a.ProducerID == w.now.producer && 0 <= start && start <= offset {
-			guest.Of(ctx).Warn("kafka: committed records hang, since the coordinator has written no marker. "+
-				"They are lost if the task's next transaction in that partition is aborted: "+hangingHelp,
-				"topic", to.topic, "partition", to.partition, "offset", start)
+			return bolt.Permanent(fmt.Errorf("kafka: committed records hang at offset %d of %s/%d, since the "+
+				"coordinator has written no marker: %s", start, to.topic, to.partition, hangingHelp))
 		}
 	}
+	return nil
 }
 
 // stabilizes reports whether consumers of committed records can soon read past an offset. That needs no ACL Read,
@@ -232,15 +231,4 @@ func (w *txnWriter) stabilizes(ctx context.Context, to topicPartition, offset in
 		return err
 	})
 	return err == nil
-}
-
-// warnMayHang warns once for each topic.
-func (w *txnWriter) warnMayHang(ctx context.Context, to topicPartition) {
-	if w.doubted[to.topic] {
-		return
-	}
-	w.doubted[to.topic] = true
-	guest.Of(ctx).Warn("kafka: a partition may have had no leader when a transaction ended. With Kafka 4.4.0 "+
-		"committed records can then hang, and be lost with the next transaction: "+hangingHelp,
-		"topic", to.topic, "partition", to.partition)
 }

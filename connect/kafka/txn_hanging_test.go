@@ -10,16 +10,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect/kafka"
 	"github.com/askback/askback/format"
-	"github.com/askback/askback/internal/base/guest"
 	"github.com/askback/askback/internal/testkit/must"
 )
 
 // The leader of a partition goes away while a transaction ends.
-func TestSinkWarnsOfMissingMarker(t *testing.T) {
+func TestSinkFailsOnMissingMarker(t *testing.T) {
 	t.Parallel()
-	const hangs, mayHang = "committed records hang", "may have had no leader"
+	const hangs = "committed records hang"
 	deny := func(l *sinkLab) {
 		keys := []kmsg.Key{kmsg.DescribeProducers}
 		l.Fake.Fault(kfake.Fault{Keys: keys, Err: kerr.TopicAuthorizationFailed, Count: -1})
@@ -33,24 +33,28 @@ func TestSinkWarnsOfMissingMarker(t *testing.T) {
 		"it is back, and has the marker":  {2, func(*sinkLab) {}, ""},
 		"it is back, and lacks it":        {2, skipMarker, hangs},
 		"it is back, and may not be read": {2, deny, ""},
-		"it is not back":                  {0, deny, mayHang},
+		"it is back later":                {0, deny, ""},
+		"it is back later, and lacks it":  {0, skipMarker, hangs},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			l, log := newSinkLab(t, fakeOf(t, 1)), new(warningLog)
-			ctx, leave := guest.Enter(t.Context(), log.logger())
-			defer leave()
+			l, ctx := newSinkLab(t, fakeOf(t, 1)), t.Context()
 			s := claimSinkTask(l, l.sink(), 0, "")
 			l.ok(s.Write(ctx, "1", "one"))
 			partition := l.Committed(l.topic)[0].Partition
 			c.prepare(l)
 			ended := l.whenTransactionEnds(partition, c.elections)
-			l.ok(s.Write(ctx, "2", "two"))
+			err := s.Write(ctx, "2", "two")
 			ended.Store(false)
-			l.ok(s.Write(ctx, "3", "three"))
-			for _, text := range []string{hangs, mayHang} {
-				log.has(t, text, map[string]int{c.want: 1}[text])
+			if err == nil {
+				err = s.Write(ctx, "3", "three")
 			}
+			if c.want != "" {
+				l.fails(err, bolt.IsPermanent, c.want)
+				l.has("one", "two")
+				return
+			}
+			l.ok(err)
 			l.has("one", "two", "three")
 		})
 	}
@@ -98,16 +102,14 @@ func skipMarker(l *sinkLab) {
 	})
 }
 
-func TestSinkWarnsOfHangingInAChosenTopic(t *testing.T) {
+func TestSinkWaitsForHangingInAChosenTopic(t *testing.T) {
 	t.Parallel()
-	l, log := newSinkLab(t, fakeOf(t, 1)), new(warningLog)
-	ctx, leave := guest.Enter(t.Context(), log.logger())
-	defer leave()
+	l, ctx := newSinkLab(t, fakeOf(t, 1)), t.Context()
 	sink := kafka.Sink(l.config(), format.Text(), "").Topic(func(string) string { return l.topic })
+	sink.Key(func(string) string { return "k" })
 	l.ok(claimSinkTask(l, sink, 0, "").Write(ctx, "1", "one"))
 	l.ok(claimSinkTask(l, sink, 0, "1").Write(ctx, "2", "two"))
-	log.has(t, "hang", 0)
 	skipMarker(l)
-	l.ok(claimSinkTask(l, sink, 0, "2").Write(ctx, "3", "three"))
-	log.has(t, "records of an earlier transaction hang", 1)
+	l.fails(claimSinkTask(l, sink, 0, "2").Write(ctx, "3", "three"), bolt.IsOutage, "hangs at offset")
+	l.has("one", "two")
 }

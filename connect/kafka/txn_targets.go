@@ -3,6 +3,7 @@ package kafka
 import (
 	"context"
 	"encoding/binary"
+	"fmt"
 	"hash/crc32"
 	"slices"
 	"sync"
@@ -10,7 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/askback/askback/internal/base/guest"
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/tuple"
 )
 
@@ -20,9 +22,11 @@ import (
 type targetWatch struct {
 	mu      sync.Mutex        // held to change written, and by Known
 	written []byte            // two sums for each topic, the oldest first
+	places  map[uint64]int    // where written has the sum of a name
 	present map[string]uint32 // the sum of the id of each topic that was checked
 	checked time.Time
-	forgot  bool // a topic, for lack of room
+	step    string // of the sink
+	lenient bool   // see rules.Rules.RefusesRisks
 
 	// Only the goroutine that encodes uses these.
 	met  map[string]bool // the topics of the records so far
@@ -33,7 +37,7 @@ const (
 	targetsHeader = "askback-topics"
 	nameBytes     = 8 // so many that no two topics of a task have the same sum
 	targetBytes   = nameBytes + 4
-	maxTargets    = 4096 // beyond them the oldest is forgotten, with a warning
+	headerTargets = 4096 // a position has the newest topics, and a snapshot has all
 	// targetsEvery is how often a task that commits looks for a new id. Most brokers refuse its records before that.
 	targetsEvery = 10 * time.Second
 )
@@ -53,10 +57,41 @@ func (w *targetWatch) Learn(known []byte) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for target := range slices.Chunk(known, targetBytes) {
-		if len(w.written) < maxTargets*targetBytes && w.findSum(binary.BigEndian.Uint64(target)) < 0 {
-			w.written = append(w.written, target...)
+		name := binary.BigEndian.Uint64(target)
+		if _, has := w.places[name]; !has {
+			w.set(name, binary.BigEndian.Uint32(target[nameBytes:]))
 		}
 	}
+}
+
+// set notes the sums of a topic. The caller holds mu.
+func (w *targetWatch) set(name uint64, id uint32) {
+	if at, has := w.places[name]; has {
+		binary.BigEndian.PutUint32(w.written[at+nameBytes:], id)
+		return
+	}
+	if w.places == nil {
+		w.places = map[uint64]int{}
+	}
+	w.places[name] = len(w.written)
+	w.written = binary.BigEndian.AppendUint64(w.written, name)
+	w.written = binary.BigEndian.AppendUint32(w.written, id)
+}
+
+// Check implements sink.Witness.
+func (w *targetWatch) Check(step string, anew bool) error {
+	w.step = step
+	if anew {
+		w.mu.Lock()
+		w.written, w.places = nil, nil
+		w.mu.Unlock()
+	}
+	for topic := range w.present {
+		if err := w.compare(topic); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Lags implements sink.Witness.
@@ -79,16 +114,16 @@ func (w *targetWatch) meet(topic string) {
 
 // load takes what a position tells. That goes before what a snapshot has told, which may be older.
 func (w *targetWatch) load(position *kgo.Record) {
-	earlier := w.Known()
 	w.mu.Lock()
-	w.written = nil
-	w.mu.Unlock()
+	defer w.mu.Unlock()
 	for _, h := range position.Headers {
-		if h.Key == targetsHeader {
-			w.Learn(h.Value)
+		if h.Key != targetsHeader || len(h.Value)%targetBytes != 0 {
+			continue
+		}
+		for target := range slices.Chunk(h.Value, targetBytes) {
+			w.set(binary.BigEndian.Uint64(target), binary.BigEndian.Uint32(target[nameBytes:]))
 		}
 	}
-	w.Learn(earlier)
 }
 
 // headers returns those of the next position.
@@ -96,19 +131,8 @@ func (w *targetWatch) headers() []kgo.RecordHeader {
 	if len(w.written) == 0 {
 		return nil
 	}
-	return []kgo.RecordHeader{{Key: targetsHeader, Value: slices.Clone(w.written)}}
-}
-
-// find returns where written has a topic, or -1.
-func (w *targetWatch) find(topic string) int { return w.findSum(tuple.Hash([]byte(topic))) }
-
-func (w *targetWatch) findSum(name uint64) int {
-	for i := 0; i < len(w.written); i += targetBytes {
-		if binary.BigEndian.Uint64(w.written[i:]) == name {
-			return i
-		}
-	}
-	return -1
+	newest := w.written[max(0, len(w.written)-headerTargets*targetBytes):]
+	return []kgo.RecordHeader{{Key: targetsHeader, Value: slices.Clone(newest)}}
 }
 
 // see notes the id that a topic has now. Brokers before Kafka 2.8 have none.
@@ -121,53 +145,40 @@ func (w *targetWatch) see(topic string, id topicID) {
 	}
 }
 
-// compare warns if the task has written to another topic of that name.
-func (w *targetWatch) compare(ctx context.Context, topic string) {
+// compare returns an error if the task has written to another topic of that name.
+func (w *targetWatch) compare(topic string) error {
 	id, known := w.present[topic]
-	i := w.find(topic)
-	if !known || i < 0 || binary.BigEndian.Uint32(w.written[i+nameBytes:]) == id {
-		return
+	at, has := w.places[tuple.Hash([]byte(topic))]
+	if !known || !has || binary.BigEndian.Uint32(w.written[at+nameBytes:]) == id {
+		return nil
 	}
-	w.forget(i)
-	guest.Of(ctx).Warn("kafka: the topic was recreated, so it lacks what the sink has written before. "+
-		"To write that again, start from an earlier savepoint or restore point with --write-again", "topic", topic)
+	if w.lenient {
+		w.write(topic)
+		return nil
+	}
+	return bolt.Permanent(&failure.Error{
+		Cause:  failure.OutputDiffers,
+		Public: fmt.Sprintf("kafka: topic %s was recreated, so it lacks what sink %q has written", topic, w.step),
+		Remedy: fmt.Sprintf("To go on without those records, give --write-again %s. "+
+			"With that flag, a start from an earlier savepoint writes the records since then again", w.step),
+	})
 }
 
 // write notes that the task writes to a topic.
-func (w *targetWatch) write(ctx context.Context, topic string) {
+func (w *targetWatch) write(topic string) {
 	id, known := w.present[topic]
-	if !known || w.find(topic) >= 0 {
+	if !known {
 		return
 	}
-	if len(w.written) == maxTargets*targetBytes {
-		w.forgetOldest(ctx)
-	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.written = binary.BigEndian.AppendUint64(w.written, tuple.Hash([]byte(topic)))
-	w.written = binary.BigEndian.AppendUint32(w.written, id)
-}
-
-// forget removes the topic that written has at i.
-func (w *targetWatch) forget(i int) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.written = slices.Delete(w.written, i, i+targetBytes)
-}
-
-func (w *targetWatch) forgetOldest(ctx context.Context) {
-	w.forget(0)
-	if !w.forgot {
-		w.forgot = true
-		guest.Of(ctx).Warn("kafka: a task of the sink has written to more topics than it can remember, "+
-			"so it may not notice that one is recreated. Write to fewer topics", "most", maxTargets)
-	}
+	w.set(tuple.Hash([]byte(topic)), id)
 }
 
 // noteTargets precedes the commit of records whose topics have been checked.
-func (w *txnWriter) noteTargets(ctx context.Context, records []outgoing) {
+func (w *txnWriter) noteTargets(ctx context.Context, records []outgoing) error {
 	if w.mirrors {
-		return
+		return nil
 	}
 	due := time.Since(w.targets.checked) > targetsEvery
 	if due {
@@ -183,9 +194,12 @@ func (w *txnWriter) noteTargets(ctx context.Context, records []outgoing) {
 		if due {
 			w.renewTarget(ctx, topic)
 		}
-		w.targets.compare(ctx, topic)
-		w.targets.write(ctx, topic)
+		if err := w.targets.compare(topic); err != nil {
+			return err
+		}
+		w.targets.write(topic)
 	}
+	return nil
 }
 
 // renewTarget asks for the id of a topic. The commit reports an outage.

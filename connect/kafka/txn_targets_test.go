@@ -3,96 +3,79 @@
 package kafka_test
 
 import (
-	"log/slog"
 	"path/filepath"
 	"slices"
-	"strings"
-	"sync"
 	"testing"
 
 	"github.com/askback/askback"
-	"github.com/askback/askback/connect/kafka"
-	"github.com/askback/askback/format"
-	"github.com/askback/askback/internal/base/guest"
+	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/stream"
 )
 
-// A warningLog keeps the warnings of a run.
-type warningLog struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (l *warningLog) Write(b []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.Write(b)
-}
-
-func (l *warningLog) logger() *slog.Logger {
-	return slog.New(slog.NewTextHandler(l, &slog.HandlerOptions{Level: slog.LevelWarn}))
-}
-
-func (l *warningLog) has(t testing.TB, text string, times int) {
-	t.Helper()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if strings.Count(l.text.String(), text) != times {
-		t.Errorf("the log is %q, want %q %d times", &l.text, text, times)
-	}
-}
-
-func warnsOfRecreatedTopic(l *sinkLab) {
-	log := new(warningLog)
-	ctx, leave := guest.Enter(l.t.Context(), log.logger())
-	defer leave()
-	restart := func(position string, texts ...string) {
-		s := openSinkTask(l, l.sink(), 0)
-		must.Get(s.Claim(ctx))
-		l.ok(s.Write(ctx, position, texts...))
-		l.ok(s.Close())
-	}
+func refusesTopicRecreatedBetweenTasks(l *sinkLab) {
 	l.write(claimSinkTask(l, l.sink(), 0, ""), "1", "one")
-	restart("2")
-	log.has(l.t, "was recreated", 0)
+	l.write(claimSinkTask(l, l.sink(), 0, "1"), "2")
 	l.Delete(l.topic)
 	l.Create(l.topic, 3)
-	restart("3", "two")
-	restart("4", "three")
-	log.has(l.t, "was recreated", 1)
+	err := claimSinkTask(l, l.sink(), 0, "2").Write(l.t.Context(), "3", "two")
+	l.fails(err, bolt.IsPermanent, "was recreated", "--write-again")
+	l.has()
 }
 
-// Such a sink has no position, so its snapshots and savepoints name its topics.
-func TestAtLeastOnceSinkWarnsOfRecreatedTopic(t *testing.T) {
+// A sink that is AtLeastOnce has no position, so only its snapshots and savepoints name its topics.
+func TestSinkFailsOnRecreatedTopic(t *testing.T) {
 	t.Parallel()
-	l := newSinkLab(t, fakeOf(t, 1))
-	in, r, file := l.Topic(1), newReading[string](t), filepath.Join(t.TempDir(), "savepoint")
-	copies := func(text string, warnings int, options ...askback.Option) {
-		t.Helper()
-		top := stream.New(l.name)
-		sink := kafka.Sink(l.config(), format.Text(), "").Topic(func(string) string { return l.topic }).AtLeastOnce()
-		stream.To(stream.From(top, "in", textsOf(l.Broker, in)), "out", sink)
-		log, job := new(warningLog), new(askback.Job)
-		r.more = append(options, askback.WithLogger(log.logger()), askback.WithJob(job))
-		putTexts(l.Broker, in, 0, text)
-		r.launch(top).until("it has written "+text, func() bool {
-			return slices.Contains(committedTexts(l.Broker, l.topic), text)
-		})
-		if text == "saved" {
-			must.Do(t, job.Savepoint(t.Context(), file))
+	sideBySide(t, map[string]bool{"exactly once": false, "at least once": true}, func(t *testing.T, atLeastOnce bool) {
+		l := newSinkLab(t, fakeOf(t, 1))
+		in, r, file := l.Topic(1), newReading[string](t), filepath.Join(t.TempDir(), "savepoint")
+		sink, job := l.sink(), new(askback.Job)
+		if atLeastOnce {
+			sink.AtLeastOnce()
 		}
+		start := func(options ...askback.Option) *reading[string] {
+			top := stream.New(l.name)
+			stream.To(stream.From(top, "in", textsOf(l.Broker, in)), "out", sink)
+			job = new(askback.Job)
+			r.more = append(options, askback.WithJob(job))
+			return r.launch(top)
+		}
+		copies := func(text string) {
+			t.Helper()
+			putTexts(l.Broker, in, 0, text)
+			r.until("it has written "+text, func() bool { return slices.Contains(committedTexts(l.Broker, l.topic), text) })
+		}
+		recreate := func() {
+			l.Delete(l.topic)
+			l.Create(l.topic, 3)
+		}
+		start()
+		copies("first")
+		must.Do(t, job.Savepoint(t.Context(), file))
+		copies("second")
 		r.stop()
-		log.has(t, "was recreated", warnings)
-	}
-	copies("first", 0)
-	copies("saved", 0)
-	l.Delete(l.topic)
-	l.Create(l.topic, 3)
-	copies("after", 1)
-	copies("later", 0)
-	r.dir = t.TempDir()
-	copies("moved", 1, askback.WithSavepoint(file))
-	r.dir = t.TempDir()
-	copies("again", 0, askback.WithSavepoint(file), askback.WithWriteAgain("out"))
+		recreate()
+		start().fails("was recreated", "--write-again out")
+		start(askback.WithWriteAgain("out"))
+		copies("third")
+		r.stop()
+		start()
+		copies("fourth")
+		r.stop()
+		l.has("third", "fourth")
+
+		recreate()
+		r.dir = t.TempDir()
+		start(askback.WithSavepoint(file)).fails("--write-again out")
+		r.dir = t.TempDir()
+		start(askback.WithSavepoint(file), askback.WithWriteAgain("out"))
+		copies("fifth")
+		r.stop()
+		l.has("second", "third", "fourth", "fifth")
+
+		recreate()
+		r.dir, sink = t.TempDir(), sink.TakeOver()
+		start()
+		copies("afresh")
+	})
 }

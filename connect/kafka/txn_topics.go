@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/base/guest"
 )
 
 // checkTopic refuses a topic that would not take the sink's records, and returns its replication factor.
@@ -38,7 +37,6 @@ func (w *txnWriter) checkTopic(ctx context.Context, topic string) (replicas int,
 	}
 	w.checked[topic] = true
 	w.targets.see(topic, t.TopicID)
-	w.times.watch(topic, configs)
 	return len(t.Partitions[0].Replicas), nil
 }
 
@@ -77,9 +75,6 @@ func (w *txnWriter) preparePositions(ctx context.Context, replicas int) error {
 	case len(t.Partitions[0].Replicas) < replicas:
 		return bolt.Permanent(fmt.Errorf("kafka: topic %s has a replication factor of %d, so it could lose the sink's position while topic %s keeps the records: raise it to %d",
 			w.positions, len(t.Partitions[0].Replicas), w.topic, replicas))
-	case policy == "":
-		guest.Of(ctx).Warn("kafka: the brokers do not tell the cleanup.policy of the topic of positions: "+
-			"check that it is compact", "topic", w.positions)
 	}
 	return nil
 }
@@ -146,8 +141,7 @@ func (w *txnWriter) layout(ctx context.Context, topic string) (t kmsg.MetadataRe
 
 // topicConfigs returns the settings of a topic that matter to a sink.
 func (w *txnWriter) topicConfigs(ctx context.Context, topic string) (map[string]string, error) {
-	return topicConfigs(ctx, w.client, topic,
-		"cleanup.policy", "max.message.bytes", "retention.ms", "message.timestamp.type")
+	return topicConfigs(ctx, w.client, topic, "cleanup.policy", "max.message.bytes")
 }
 
 func topicConfigs(ctx context.Context, client kmsg.Requestor, topic string, names ...string) (map[string]string, error) {

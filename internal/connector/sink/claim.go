@@ -89,6 +89,9 @@ func (w *Writer) read(ctx context.Context) error {
 	if err == nil && !w.opt.AtLeastOnce {
 		err = w.resume(position)
 	}
+	if err == nil {
+		err = w.checkOutput()
+	}
 	w.taken = w.At.IDs.Clone()
 	return err
 }
