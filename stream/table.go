@@ -52,6 +52,13 @@ func declareStep(d *operator.Declaration) *output {
 	for _, problem := range d.Problems {
 		t.reject(d.Name, "%s", problem)
 	}
+	if d.Sorts != nil {
+		for _, before := range n.ancestors() {
+			if from, has := before.from.(operator.EnumSource); has {
+				from.SortedBy(d.Name, d.Sorts())
+			}
+		}
+	}
 	out := n.output(d.Output)
 	if d.When != nil {
 		when, _ := commonTime(ports[0])

@@ -68,6 +68,14 @@ func (h handle) group(g relation.Group, has bool) handle {
 	s.Inputs = []operator.DeclaredInput{h.items(g.Name+"-keys", key, g.Itemizer)}
 	if s.needs(has); has {
 		cells, _ := g.Cells()
+		s.Sorts = func() (fields []operator.RowField) {
+			for _, c := range cells {
+				if c.Function == relation.Min || c.Function == relation.Max {
+					fields = append(fields, relation.SortedFields(h.types.Row.Type, c.Type.Type, c.Value)...)
+				}
+			}
+			return fields
+		}
 		if len(cells) > relation.MaxCells {
 			s.reject("it has %d aggregations: take at most %d", len(cells), relation.MaxCells)
 		}

@@ -56,6 +56,7 @@ func (h handle) over(o relation.Over, ranks relation.Top, rank reflect.Type, has
 	}
 	ranks.Order = order
 	s.Inputs = []operator.DeclaredInput{h.items(o.Name+"-keys", ranks.Group, ranks.Itemizer)}
+	s.Sorts = h.sorts(ranks, rank)
 	s.needs(has)
 	s.keeps(o.Row, o.Results.Row)
 	return s.table(o.Results)

@@ -48,9 +48,18 @@ func (h handle) top(t relation.Top, rank reflect.Type, greatest, has bool) handl
 		key, s.Semantics = bytesKey(), "distinct rows"
 	}
 	s.Inputs, s.Make = []operator.DeclaredInput{h.items(t.Name+"-keys", key, t.Itemizer)}, t.Part
+	s.Sorts = h.sorts(t, rank)
 	s.needs(has)
 	s.keeps(h.types.Row)
 	out := s.table(h.types)
 	out.unfilled = h.unfilled
 	return out
+}
+
+// sorts returns the Declaration.Sorts of a step that orders rows by their ranks.
+func (h handle) sorts(t relation.Top, rank reflect.Type) func() []operator.RowField {
+	if t.Rank == nil {
+		return nil
+	}
+	return func() []operator.RowField { return relation.SortedFields(h.types.Row.Type, rank, t.Rank()) }
 }

@@ -17,12 +17,13 @@ import (
 
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/askback/askback/internal/codec"
 	rowtype "github.com/askback/askback/internal/row"
 )
 
 // A columnType turns Go values into parameters for one column: nil, an int64, or the text that the server reads as its type.
 // We do not leave that to the driver, which knows the type only of a statement that it has prepared, and whose errors
-// could not be told from those of the connection. The server judges the range of a value.
+// could not be told from those of the connection. The server judges the range of a value; see also fit.go.
 type columnType struct {
 	oid      uint32 // below all domains; of an array that of its elements
 	textual  bool   // text, varchar, citext and the like
@@ -33,17 +34,22 @@ type columnType struct {
 	location *time.Location
 	library  *pgtype.Map
 
-	wroteJSON func(v any)       // gets each value that has been written as a document; may be nil
-	cuts      func(what string) // is told what the column cuts off a value; may be nil
+	modifier int              // such as a scale or a length, also that of a domain; not positive if there is none
+	source   string           // the field that the column takes
+	watch    *codec.JSONWatch // of the values that are written as documents; nil if they are not checked
+	lenient  bool             // it rounds and cuts values; see rules.Rules.RefusesRisks
 }
 
 // typesQuery follows the type of each column of the table $1 through domains and arrays.
-const typesQuery = `WITH RECURSIVE walk (name, type, list, required, declared) AS (
-	SELECT attname, atttypid, false, attnotnull, format_type(atttypid, atttypmod) FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0
+const typesQuery = `WITH RECURSIVE walk (name, type, list, required, declared, modifier) AS (
+	SELECT attname, atttypid, false, attnotnull, format_type(atttypid, atttypmod), atttypmod
+	FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0
 	UNION ALL
-	SELECT name, CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END, list OR typtype <> 'd', required OR typnotnull, declared
+	SELECT name, CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END, list OR typtype <> 'd', required OR typnotnull, declared,
+		greatest(modifier, typtypmod)
 	FROM walk JOIN pg_type t ON t.oid = type WHERE typtype = 'd' OR typcategory = 'A' AND typelem <> 0
-) SELECT name::text, type::bigint, typcategory = 'S', list, required, declared, format_type(type, -1) || CASE WHEN list THEN '[]' ELSE '' END
+) SELECT name::text, type::bigint, typcategory = 'S', list, required, declared, format_type(type, -1) || CASE WHEN list THEN '[]' ELSE '' END,
+	CASE WHEN type = 'money'::regtype THEN 4 + scale(1::money::numeric) ELSE modifier END
 FROM walk JOIN pg_type t ON t.oid = type WHERE NOT (typtype = 'd' OR typcategory = 'A' AND typelem <> 0)`
 
 // describe makes sure that the table can be written, and returns the types of the Config's columns.
@@ -62,11 +68,17 @@ func (d *database) describe(ctx context.Context, c *Config) ([]columnType, error
 // columnTypes returns the types of the Config's columns.
 func (d *database) columnTypes(ctx context.Context, c *Config) ([]columnType, error) {
 	var name string
-	t := columnType{location: c.Location, library: pgtype.NewMap()}
+	t := columnType{location: c.Location, library: pgtype.NewMap(), lenient: !d.refusesRisks()}
 	types := slices.Repeat([]columnType{t}, len(c.Columns))
-	err := d.each(ctx, d.conn, typesQuery, []any{table(c.Table)}, []any{&name, &t.oid, &t.textual, &t.array, &t.notNull, &t.declared, &t.bare}, func() {
-		if i := c.column(name); i >= 0 {
-			types[i] = t
+	places := []any{&name, &t.oid, &t.textual, &t.array, &t.notNull, &t.declared, &t.bare, &t.modifier}
+	err := d.each(ctx, d.conn, typesQuery, []any{table(c.Table)}, places, func() {
+		i := c.column(name)
+		if i < 0 {
+			return
+		}
+		types[i] = t
+		if !t.lenient {
+			types[i].watch, types[i].source = new(codec.JSONWatch), c.Columns[i].Field
 		}
 	})
 	return types, err
@@ -109,7 +121,7 @@ func (c columnType) parameter(v any) (any, error) {
 	switch v.(type) {
 	case string, int64:
 		if !c.is(pgtype.ByteaOID) && !c.is(pgtype.IntervalOID) {
-			return v, nil
+			return c.fit(v)
 		}
 	}
 	return c.value(reflect.ValueOf(v))
@@ -122,6 +134,15 @@ func (c columnType) zoneless() bool {
 
 // value returns the parameter for a value. It shares no memory with the value.
 func (c columnType) value(v reflect.Value) (any, error) {
+	x, err := c.convert(v)
+	if err != nil {
+		return nil, err
+	}
+	return c.fit(x)
+}
+
+// convert is value without the check that the parameter fits.
+func (c columnType) convert(v reflect.Value) (any, error) {
 	switch v.Kind() {
 	case reflect.Invalid:
 		return nil, nil
@@ -129,9 +150,9 @@ func (c columnType) value(v reflect.Value) (any, error) {
 		if c.json() && !v.IsNil() && v.Elem().Kind() == reflect.String {
 			return jsonOf(v) // one of the values that JSON has, and no document
 		}
-		return c.value(v.Elem())
+		return c.convert(v.Elem())
 	case reflect.Pointer:
-		return c.value(v.Elem())
+		return c.convert(v.Elem())
 	}
 	switch x := methodsOf(v).(type) {
 	case *time.Time:
@@ -141,7 +162,7 @@ func (c columnType) value(v reflect.Value) (any, error) {
 	case driver.Valuer:
 		y, err := x.Value()
 		if err != nil && rowtype.KindOf(v.Type()) == rowtype.Null { // package sql knows only the types of a driver
-			return c.value(v.Field(0))
+			return c.convert(v.Field(0))
 		}
 		if _, again := y.(driver.Valuer); again && reflect.Indirect(reflect.ValueOf(y)).Type() == v.Type() {
 			err = fmt.Errorf("the method Value of %v returns a value of the same type", v.Type())
@@ -149,13 +170,13 @@ func (c columnType) value(v reflect.Value) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		return c.value(reflect.ValueOf(y))
+		return c.convert(reflect.ValueOf(y))
 	case encoding.TextMarshaler:
 		if isNil(v) || (v.CanInt() || v.CanUint()) && c.integer() {
 			break
 		}
 		if c.location != nil && c.zoneless() && rowtype.StandsFor(v.Type()) == rowtype.TimeType {
-			return c.value(rowtype.As(v, rowtype.TimeType))
+			return c.convert(rowtype.As(v, rowtype.TimeType))
 		}
 		b, err := x.MarshalText()
 		if err == nil && c.json() && !json.Valid(b) {
@@ -166,7 +187,7 @@ func (c columnType) value(v reflect.Value) (any, error) {
 	return c.plain(v)
 }
 
-// plain is value by the kind alone.
+// plain is convert by the kind alone.
 func (c columnType) plain(v reflect.Value) (any, error) {
 	list := v.Kind() == reflect.Slice || v.Kind() == reflect.Array
 	switch {
@@ -175,19 +196,21 @@ func (c columnType) plain(v reflect.Value) (any, error) {
 	case v.Kind() == reflect.Bool:
 		return strconv.FormatBool(v.Bool()), nil
 	case v.CanInt() && c.is(pgtype.IntervalOID): // a duration is nanoseconds in a tuple too
-		c.noteCut(v.Int()%1000 != 0, nanoseconds)
-		return strconv.FormatInt(v.Int()/1000, 10) + " microseconds", nil
+		return c.interval(v.Int() < 0, uint64(max(v.Int(), -v.Int())))
 	case v.CanUint() && c.is(pgtype.IntervalOID):
-		c.noteCut(v.Uint()%1000 != 0, nanoseconds)
-		return strconv.FormatUint(v.Uint()/1000, 10) + " microseconds", nil
+		return c.interval(false, v.Uint())
 	case v.CanInt():
 		return v.Int(), nil
 	case v.CanUint() && v.Uint() <= math.MaxInt64:
 		return int64(v.Uint()), nil
 	case v.CanUint():
 		return strconv.FormatUint(v.Uint(), 10), nil
+	case v.CanFloat() && math.IsInf(v.Float(), 1):
+		return "Infinity", nil
+	case v.CanFloat() && math.IsInf(v.Float(), -1):
+		return "-Infinity", nil
 	case v.CanFloat():
-		return c.float(v), nil
+		return c.float(v.Float(), v.Type().Bits()), nil // so float32(0.1) is the numeric 0.1
 	case isNil(v):
 		return nil, nil
 	case isBytes(v) && (c.is(pgtype.ByteaOID) || c.is(pgtype.UUIDOID) && v.Len() == 16):
@@ -207,7 +230,7 @@ func (c columnType) plain(v reflect.Value) (any, error) {
 	case list && c.array:
 		return c.literal(v)
 	case rowtype.Standard(v.Type()) != v.Type():
-		return c.value(rowtype.As(v, rowtype.Standard(v.Type())))
+		return c.convert(rowtype.As(v, rowtype.Standard(v.Type())))
 	}
 	if text, ok := c.byLibrary(v.Interface()); ok { // such as a range or a network
 		return text, nil
@@ -215,10 +238,7 @@ func (c columnType) plain(v reflect.Value) (any, error) {
 	if twin := rowtype.WrittenInJSON(v.Type()); twin != v.Type() {
 		v = rowtype.As(v, twin)
 	}
-	text, err := jsonOf(v)
-	if err == nil && c.wroteJSON != nil {
-		c.wroteJSON(methodsOf(v))
-	}
+	text, err := c.document(v)
 	return c.text(text), err
 }
 
@@ -228,24 +248,6 @@ func (c columnType) text(s string) string {
 		return s
 	}
 	return `\x` + hex.EncodeToString([]byte(s))
-}
-
-func (c columnType) float(v reflect.Value) string {
-	bits := v.Type().Bits() // so float32(0.1) is the numeric 0.1
-	if c.is(pgtype.Float8OID) {
-		bits = 64
-	}
-	switch f := v.Float(); {
-	case math.IsInf(f, 1):
-		return "Infinity"
-	case math.IsInf(f, -1):
-		return "-Infinity"
-	case c.integer(): // as pgx does
-		c.noteCut(math.Abs(f-math.Trunc(f)) > 0, fraction)
-		return strconv.FormatFloat(math.Trunc(f), 'f', 0, 64)
-	default:
-		return strconv.FormatFloat(f, 'f', -1, bits)
-	}
 }
 
 func (c columnType) time(t time.Time) (any, error) {

@@ -3,6 +3,7 @@ package postgres
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/askback/askback/bolt"
@@ -24,7 +25,7 @@ type core struct {
 
 	deleted string // the table of held deletes, quoted; "" if there is none
 
-	collation collationWatch
+	collated []int // see checkCollation
 
 	position string // as the database has it, without the run
 	// broken is why nothing can be written any more, through no fault of the row at hand. From then on
@@ -119,9 +120,8 @@ func (s *core) describe(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	warnOfCuts(&s.Config, s.types, s.rt.Notice)
-	if s.typed != nil {
-		s.typed.warnOfLoss(&s.Config, s.types, s.rt.Notice)
+	if err := s.typed.refuseUnmapped(&s.db); err != nil {
+		return err
 	}
 	return s.readCollations(ctx)
 }
@@ -149,10 +149,18 @@ func (s *core) put(ctx context.Context, id msgid.ID, read func(*rows) error) err
 	if err := s.rt.Own(ctx); err != nil {
 		return err
 	}
-	if err := cmp.Or(read(&s.rows), s.db.refused); err != nil || s.broken != nil {
+	err := read(&s.rows)
+	if errors.Is(err, errUnfit) { // the column may have been widened
+		if err := s.reviewTypes(ctx); err != nil {
+			return bolt.Outage(err)
+		}
+	}
+	if err := cmp.Or(err, s.db.refused); err != nil || s.broken != nil {
 		return err
 	}
-	s.checkCollation()
+	if err := s.checkCollation(); err != nil {
+		return err
+	}
 	return s.mode.take(ctx, id)
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/base/retry"
+	"github.com/askback/askback/internal/stored/rules"
 )
 
 // database is what one task does in the database besides its rows: it keeps the position.
@@ -172,6 +173,9 @@ func (d *database) fenced(by int64) error {
 	return fmt.Errorf("%w: incarnation %d has been replaced by %d; if no such task runs, %s is from another run of %s",
 		ErrFenced, d.task.Incarnation, by, d.positions, d.task.Topology)
 }
+
+// refusesRisks is that of the task's rules.
+func (d *database) refusesRisks() bool { return rules.Rules(d.task.Rules).RefusesRisks() }
 
 func (d *database) doing(what string) {
 	if d.step != nil {

@@ -160,7 +160,13 @@ func (s *direct) flush(ctx context.Context) error {
 	if !s.grouped { // else each row must be judged, also one that a later row updates
 		together = s.latest()
 	}
-	err := s.write(ctx, &s.db, s.position, next, func(tx transaction) error { return together.insert(tx, together.all()) }, s.rows.insert)
+	insert := func(tx transaction) error {
+		if err := together.insert(tx, together.all()); err != nil {
+			return err
+		}
+		return s.sameTypes(tx.ctx, tx.tx) // the insert has locked the table
+	}
+	err := s.write(ctx, &s.db, s.position, next, insert, s.rows.insert)
 	if err != nil {
 		return s.in(s.db.task, err)
 	}

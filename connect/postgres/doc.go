@@ -36,16 +36,21 @@
 //
 // # Values
 //
-// The type of the column, as it is when the task begins, decides how a value is written.
+// The type of the column decides how a value is written. A task begins again if a type changes.
 //
 //	nil; a nil pointer, slice or map   NULL; under NOT NULL, a field written as JSON is its null
 //	string, []byte                     to bytea byte for byte; to json as a document; else as text
-//	integers, floats, booleans         as they are; a column of integers cuts a fraction off, with a warning
-//	time.Duration, integers            to interval as nanoseconds, cut to microseconds, with a warning
+//	integers, floats, booleans         as they are
+//	time.Duration, integers            to interval as nanoseconds
 //	time.Time                          to date, timestamp and time in its zone, or Config.Location
 //	slices, arrays                     to an array, each element by these rules; [16]byte to uuid
 //	driver.Valuer, TextMarshaler       what the method returns
 //	all others                         as pgx writes them to that type, such as a range; else JSON
+//
+// A value is written only if its column keeps all of it. Otherwise it is a bad record: 19.99 for an
+// integer, 19.999 for numeric(10,2), 0.123456789 for real, a duration with nanoseconds for interval.
+// A float64 counts with 15 digits, so 0.1 + 0.2 fits numeric(10,2) as 0.30. A time takes the unit of
+// its column, such as the microsecond or the day.
 //
 // A field is refused if it would be written by a method of a type that it embeds, such as a time,
 // without its other fields.

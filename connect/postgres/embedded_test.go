@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"database/sql"
 	"fmt"
 	"reflect"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/testkit/must"
 )
 
@@ -74,8 +76,8 @@ func TestEmbeddedTimeInLocation(t *testing.T) {
 	}
 }
 
-// A warning comes exactly if the column's value lacks the time.
-func TestWarnsOfLostFields(t *testing.T) {
+// A row is refused exactly if the column's value would lack the time.
+func TestRefusesLostFields(t *testing.T) {
 	type Day time.Time
 	type V struct{ at time.Time }
 	type pointing struct{ *time.Time } // its zero value cannot be marshalled
@@ -105,16 +107,14 @@ func TestWarnsOfLostFields(t *testing.T) {
 		config := Config{Table: "t"}
 		row := &values{place: reflect.ValueOf(c.row).Elem()}
 		check(t, row.derive(&config))
-		var warnings string
-		var value any
+		c.column.watch, c.column.source = new(codec.JSONWatch), "V"
 		for range 2 {
-			types := []columnType{c.column}
-			row.warnOfLoss(&config, types, func(text string) { warnings += text })
-			value = must.Get(types[0].field(row.columns[0]))
-		}
-		kept := strings.Contains(fmt.Sprint(value), "1970")
-		if strings.Count(warnings, "field V") != c.want || kept != (c.want == 0) {
-			t.Errorf("%T is written as %v, with the warnings %q", c.row, value, warnings)
+			value, err := c.column.field(row.columns[0])
+			err = cmp.Or(row.refuseUnmapped(new(database)), err)
+			kept := strings.Contains(fmt.Sprint(value), "1970")
+			if strings.Count(fmt.Sprint(err), "field V") != c.want || kept != (c.want == 0) {
+				t.Errorf("%T is written as %v, with the error %v", c.row, value, err)
+			}
 		}
 	}
 }

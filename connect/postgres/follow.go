@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"reflect"
 	"regexp"
+	"slices"
 	"time"
 
 	"github.com/askback/askback/connect"
 	"github.com/askback/askback/connect/postgres/internal/follow"
+	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/stream"
 	tables "github.com/askback/askback/table"
 )
@@ -27,6 +29,11 @@ type FollowConfig struct {
 	Slot string
 	// NoCopy has Changes begin with the log, without the rows that are there. It has no effect on Table.
 	NoCopy bool
+	// AcceptLoss goes on with a warning in two cases that otherwise fail the job. A stream of Changes gets nothing for
+	// rows that change outside of the log: by a rewrite of a column, a renamed label of an enum, or a partition that
+	// is attached, detached or truncated. And while a Table is copied again, table.Enrich joins the values of such a
+	// stream to the table as it is after the copy.
+	AcceptLoss bool
 	// Plaintext declares that rows and the password may cross the network unencrypted, or go to a server that is not verified.
 	Plaintext bool
 }
@@ -47,7 +54,7 @@ type Database struct {
 // The slot keeps the server's log while the job is stopped. Drop it when you give the job up.
 func Follow(t *stream.Topology, name string, c FollowConfig) *Database {
 	db := &Database{config: follow.Config{Name: name, DSN: c.DSN, Publication: cmp.Or(c.Publication, "askback"), Slot: c.Slot, NoCopy: c.NoCopy, Plaintext: c.Plaintext}}
-	db.top = t
+	db.top, db.config.AcceptLoss = t, c.AcceptLoss
 	source := followSource{connect.NewSource(db.config.Open), db}
 	db.events = stream.From(t, name, source).Parallel(1).LogAhead(true)
 	return db
@@ -159,6 +166,17 @@ func (db *Database) transactions() tables.Log[follow.Event] {
 
 // Tie implements operator.Tier.
 func (s followSource) Tie(present bool) { s.db.config.Tie = &follow.Tie{Present: present} }
+
+// SortedBy implements operator.EnumSource.
+func (s followSource) SortedBy(step string, fields []operator.RowField) {
+	for _, t := range s.db.config.Targets {
+		for i, f := range t.Fields {
+			if !t.Stream && slices.Contains(fields, operator.RowField{Of: t.Type, Name: f.Name}) {
+				t.Fields[i].SortedBy = step
+			}
+		}
+	}
+}
 
 // EncodesKeys implements operator.KeyEncoder.
 func (followSource) EncodesKeys() bool { return true }

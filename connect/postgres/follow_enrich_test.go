@@ -183,5 +183,7 @@ func TestValuesThatMeetALaterRoundAreToldOf(t *testing.T) {
 	j.says("values have met a later state of their table")
 	j.stop()
 	w.exec("ALTER TABLE buyers ALTER name TYPE varchar(20) USING name || ''")
+	w.start(out.declare).fails("must be copied again", "AcceptLoss")
+	w.config.AcceptLoss = true
 	w.start(out.declare).says("Enrich joins the values until then to the tables as they are after the copy")
 }

@@ -299,3 +299,51 @@ func TestFollowAndMirrorWarnOfLostFields(t *testing.T) {
 		}
 	}
 }
+
+// A rank is a label of the enum level.
+type rank int
+
+func (r *rank) UnmarshalText(label []byte) error {
+	*r = rank(slices.Index([]string{"low", "medium", "high"}, string(label)))
+	return nil
+}
+
+func TestOrderOfAnEnum(t *testing.T) {
+	suite.System(t)
+	pg := startShared(t, pgtest.StartLogical)
+	const schema = `CREATE TYPE level AS ENUM ('low', 'medium', 'high'); CREATE TYPE letter AS ENUM ('a', 'b');
+		CREATE TABLE t (id int PRIMARY KEY, level level, letter letter);
+		INSERT INTO t VALUES (1, 'medium', 'a'), (2, 'high', 'b');` + publish
+	type row struct {
+		Level  *string
+		Letter string
+	}
+	level := func(r row) *string { return r.Level }
+	greatest := func(v *view, of func(row) string) func(*postgres.Database) {
+		return func(db *postgres.Database) {
+			watch(v, "view", table.Total(postgres.Table[row](db, "t"), "max", table.Max(of)), plain)
+		}
+	}
+	apart(t, pg, "by the alphabet", schema, func(w *world) {
+		w.dir = ""
+		w.start(greatest(newView(), func(r row) string { return *r.Level })).fails(`step "max"`, "is an enum")
+		w.start(func(db *postgres.Database) {
+			top := table.Top(postgres.Table[row](db, "t"), "top", 1, func(row) bool { return true }, level)
+			watch(newView(), "view", top, plain)
+		}).fails(`step "top"`, "is an enum")
+		v := newView()
+		w.start(greatest(v, func(r row) string { return strings.Clone(*r.Level) })).shows(v, "SELECT 'medium'")
+	})
+	apart(t, pg, "in the same order", schema, func(w *world) {
+		v := newView()
+		w.start(greatest(v, func(r row) string { return r.Letter })).shows(v, "SELECT max(letter)::text FROM t")
+	})
+	apart(t, pg, "by a rank", schema, func(w *world) {
+		type ranked struct{ Level rank }
+		v := newView()
+		w.start(func(db *postgres.Database) {
+			highest := table.Max(func(r ranked) rank { return r.Level })
+			watch(v, "view", table.Total(postgres.Table[ranked](db, "t"), "max", highest), plain)
+		}).shows(v, "SELECT '2'")
+	})
+}

@@ -2,7 +2,6 @@ package postgres_test
 
 import (
 	"fmt"
-	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -11,7 +10,7 @@ import (
 	"github.com/askback/askback/stream"
 )
 
-func TestChangesWarnsOfUnsentRows(t *testing.T) {
+func TestChangesFailsForUnsentRows(t *testing.T) {
 	suite.System(t)
 	w := newWorld(t, pairs+publish+`
 		CREATE TABLE p (id int PRIMARY KEY, n int NOT NULL) PARTITION BY RANGE (id);
@@ -26,7 +25,7 @@ func TestChangesWarnsOfUnsentRows(t *testing.T) {
 		stream.To(postgres.Changes[pair](db, "p"), "parted",
 			each[postgres.Change[pair]](func(postgres.Change[pair]) {}))
 	}
-	j, id, warnings := w.start(declare), int64(100), 0
+	j, id := w.start(declare), int64(100)
 	// passes waits for a row, and for a second one, before which the source has read the catalog.
 	passes := func() {
 		for range 2 {
@@ -35,22 +34,23 @@ func TestChangesWarnsOfUnsentRows(t *testing.T) {
 			j.until(func() string { return differs(fmt.Sprint(last.Load()), fmt.Sprint(id)) })
 		}
 	}
-	warned := func() string {
-		return differs(fmt.Sprint(strings.Count(w.said.String(), "emits nothing for rows")), fmt.Sprint(warnings))
-	}
 	passes()
 	for _, c := range []struct {
 		change      string
-		warns, down bool
+		fails, down bool
 	}{
 		{change: "ALTER TABLE t ADD other text DEFAULT 'a'"},
 		{change: "VACUUM FULL t"},
 		{change: "CREATE TABLE p2 PARTITION OF p FOR VALUES FROM (10) TO (20)"},
-		{change: "ALTER TABLE t ALTER n TYPE bigint USING n + 1", warns: true},
-		{change: "ALTER TABLE t DROP n, ADD n int DEFAULT 7", warns: true},
-		{change: "ALTER TABLE p ATTACH PARTITION filled FOR VALUES FROM (20) TO (30)", warns: true},
-		{change: "TRUNCATE filled", warns: true},
-		{change: "ALTER TABLE p DETACH PARTITION p1", warns: true, down: true},
+		{change: "INSERT INTO p VALUES (1, 1)"},
+		{change: "VACUUM FULL p1"},
+		{change: "TRUNCATE p"},
+		{change: "TRUNCATE p", down: true},
+		{change: "ALTER TABLE t ALTER n TYPE bigint USING n + 1", fails: true},
+		{change: "ALTER TABLE t DROP n, ADD n int DEFAULT 7", fails: true},
+		{change: "ALTER TABLE p ATTACH PARTITION filled FOR VALUES FROM (20) TO (30)", fails: true},
+		{change: "TRUNCATE filled", fails: true},
+		{change: "ALTER TABLE p DETACH PARTITION p1", fails: true, down: true},
 	} {
 		t.Log(c.change)
 		if c.down {
@@ -60,10 +60,15 @@ func TestChangesWarnsOfUnsentRows(t *testing.T) {
 		if c.down {
 			j = w.start(declare)
 		}
-		if c.warns {
-			warnings++
+		if c.fails {
+			j.fails("emits nothing for rows", "FollowConfig.AcceptLoss")
+			w.config.AcceptLoss = true
+			j = w.start(declare)
+			passes()
+			j.stop()
+			w.config.AcceptLoss = false
+			j = w.start(declare)
 		}
 		passes()
-		j.until(warned)
 	}
 }

@@ -36,8 +36,6 @@ type held struct {
 	n      int64  // how many rows the open batch has, held or gathered; it is the one after closed
 	rivals string // see findRivals
 
-	mismatch string // of which reviewTypes has warned
-
 	restored        bool   // and Commit has yet to follow
 	movedBy, holder string // the two writers
 	self            msgid.Alias

@@ -2,18 +2,13 @@ package postgres
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"unicode"
-)
 
-// A collationWatch notices keys that the table may take for one, and that NewKey sends to different tasks.
-// A nondeterministic collation can equate letters with and without an accent, or two encodings of one letter.
-type collationWatch struct {
-	columns []int // of the key, with such a collation
-	warned  bool
-}
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/failure"
+)
 
 // collationsQuery lists the columns of the table $1 that have a nondeterministic collation, or have one
 // in a unique index.
@@ -23,32 +18,30 @@ const collationsQuery = `SELECT attname::text FROM pg_attribute WHERE attrelid =
 		WHERE indrelid = attrelid AND indisunique AND number = attnum AND rule = c.oid)))`
 
 func (s *core) readCollations(ctx context.Context) error {
-	w := &s.collation
-	w.columns = nil
-	if !s.rt.BySinkKey() || w.warned {
+	s.collated = nil
+	if !s.rt.BySinkKey() || !s.db.refusesRisks() {
 		return nil
 	}
 	var name string
 	return s.db.each(ctx, s.db.conn, collationsQuery, []any{table(s.Table)}, []any{&name}, func() {
 		if slices.Contains(s.Key, name) {
-			w.columns = append(w.columns, s.column(name))
+			s.collated = append(s.collated, s.column(name))
 		}
 	})
 }
 
-// checkCollation looks at the row that was read last. It warns once.
-func (s *core) checkCollation() {
-	for _, i := range s.collation.columns {
+// checkCollation refuses the row that was read last if the table may take its key for one that NewKey sends to another
+// task. A nondeterministic collation can equate letters with and without an accent, or two encodings of one letter.
+func (s *core) checkCollation() error {
+	for _, i := range s.collated {
 		text, _ := s.row[i].(string)
-		if !strings.ContainsFunc(text, hasOtherSpellings) {
-			continue
+		if strings.ContainsFunc(text, hasOtherSpellings) {
+			return bolt.Permanent(failure.Setting.Errorf("postgres: table %s: the collation of column %q may take two "+
+				"keys for one that go to different tasks, so a row could end on a stale value: give the sink one task, "+
+				"or use stream.ToKeyed with a key that is the same for all spellings", s.Table, s.Columns[i].Name))
 		}
-		s.collation = collationWatch{warned: true}
-		s.rt.Notice(fmt.Sprintf("postgres: table %s: the collation of column %q may take two keys for one that go to "+
-			"different tasks, so a row may end on a stale value: give the sink one task, or use stream.ToKeyed "+
-			"with a key that is the same for all spellings", s.Table, s.Columns[i].Name))
-		return
 	}
+	return nil
 }
 
 // hasOtherSpellings is false for the characters whose spellings appendFolded makes equal.

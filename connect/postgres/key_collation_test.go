@@ -2,9 +2,7 @@ package postgres
 
 import (
 	"fmt"
-	"log/slog"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/askback/askback"
@@ -17,15 +15,7 @@ type spelt struct {
 	N    int64
 }
 
-// A staleLog counts the warnings of a stale value.
-type staleLog struct{ atomic.Int64 }
-
-func (l *staleLog) Write(line []byte) (int, error) {
-	l.Add(int64(strings.Count(string(line), "may end on a stale value")))
-	return len(line), nil
-}
-
-func TestWarnsOfACollation(t *testing.T) {
+func TestRefusesKeysThatACollationEquates(t *testing.T) {
 	suite.System(t)
 	t.Parallel()
 	w := newWorld(t)
@@ -34,11 +24,11 @@ func TestWarnsOfACollation(t *testing.T) {
 	for name, c := range map[string]struct {
 		columns, index, word string
 		tasks                int
-		keyed, hold, warns   bool
+		keyed, hold, fails   bool
 	}{
-		"an accent":         {columns: loose, word: "résumé", tasks: 2, warns: true},
-		"with Hold":         {columns: loose, word: "résumé", tasks: 2, hold: true, warns: true},
-		"that of an index":  {columns: plain, index: "word COLLATE loose", word: "résumé", tasks: 2, warns: true},
+		"an accent":         {columns: loose, word: "résumé", tasks: 2, fails: true},
+		"with Hold":         {columns: loose, word: "résumé", tasks: 2, hold: true, fails: true},
+		"that of an index":  {columns: plain, index: "word COLLATE loose", word: "résumé", tasks: 2, fails: true},
 		"only ASCII":        {columns: loose, word: "Re+sume@example.org", tasks: 2},
 		"one task":          {columns: loose, word: "résumé", tasks: 1},
 		"the program's key": {columns: loose, word: "résumé", tasks: 2, keyed: true},
@@ -50,21 +40,26 @@ func TestWarnsOfACollation(t *testing.T) {
 			if c.index != "" {
 				w.exec(t, fmt.Sprintf("CREATE UNIQUE INDEX ON %s (%s)", table(config.Table), c.index))
 			}
-			top := stream.New("words")
-			words := stream.Map(numbers(top, 3), "spell", func(n number) spelt { return spelt{c.word, n.N} })
-			if c.keyed {
-				byWord := stream.KeyBy(words, func(spelt) string { return "resume" })
-				stream.ToKeyed(byWord, "out", Sink[spelt](config)).Parallel(c.tasks)
-			} else {
-				stream.To(words, "out", Sink[spelt](config)).Parallel(c.tasks)
+			dir := askback.WithDir(t.TempDir())
+			job := func(tasks int) error {
+				top := stream.New("words")
+				words := stream.Map(numbers(top, 3), "spell", func(n number) spelt { return spelt{c.word, n.N} })
+				if c.keyed {
+					byWord := stream.KeyBy(words, func(spelt) string { return "resume" })
+					stream.ToKeyed(byWord, "out", Sink[spelt](config)).Parallel(tasks)
+				} else {
+					stream.To(words, "out", Sink[spelt](config)).Parallel(tasks)
+				}
+				_, err := run(t, top, dir)
+				return err
 			}
-			log := new(staleLog)
-			_, err := run(t, top, askback.WithLogger(slog.New(slog.NewTextHandler(log, nil))))
+			err := job(c.tasks)
+			if c.fails {
+				failsWith(t, err, "give the sink one task")
+				err = job(1)
+			}
 			check(t, err)
 			w.is(t, config, "SELECT n FROM %s", "2")
-			if warned := log.Load() > 0; warned != c.warns {
-				t.Errorf("warned: %t, want %t", warned, c.warns)
-			}
 		})
 	}
 }

@@ -47,7 +47,10 @@ func (m typedMirror[T]) NewKey() func([]byte, T) ([]byte, error) {
 }
 
 // Keyless implements relation.Asker.
-func (m typedMirror[T]) Keyless() bool { return len(m.config.Key) == 0 }
+func (m typedMirror[T]) Keyless() bool {
+	m.board.heard.Store(true)
+	return len(m.config.Key) == 0
+}
 
 // Watch implements relation.Asker.
 func (m typedMirror[T]) Watch(job, step string) relation.Watch {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/base/failure"
 	tables "github.com/askback/askback/table"
 )
 
@@ -156,15 +158,16 @@ func (m *mirror) audit(tx transaction, l ledger) (suspects uint64, err error) {
 	return rand.Uint64() | 1, nil
 }
 
-// warnOfSuspicion warns of one that the job does not answer.
-func (m *mirror) warnOfSuspicion() {
-	d, l := &m.doubts, m.ledger
-	if l.Suspects == 0 || l.Sum == nil || time.Since(d.since) < unanswered || time.Since(d.warned) < warnEvery {
-		return
+// unheard is how long a wrapped mirror may suspect its targets. A Begin may be on its way for another reason.
+const unheard = 5 * time.Second
+
+// refuseUnheard fails a mirror whose targets differ, and which cannot ask for the whole table.
+func (m *mirror) refuseUnheard() error {
+	l, since := m.ledger, m.doubts.since
+	suspects := l.Suspects != 0 && l.Sum != nil && !since.IsZero() && time.Since(since) > unheard
+	if !suspects || m.board.heard.Load() || !m.rules.RefusesRisks() {
+		return nil
 	}
-	d.warned = time.Now()
-	const text = "postgres: something other than the mirror has changed rows of table %s. " +
-		"The mirror corrects them when the job sends all its rows: " +
-		"it does so once it has computed them, unless a type wraps the mirror"
-	m.writer.Notice(fmt.Sprintf(text, m.of.Table))
+	return bolt.Permanent(failure.Setting.Errorf("postgres: table %s has other values than the job's rows, and the mirror "+
+		"cannot ask for all rows, since a type wraps it: pass it to table.To as it is, and resume", m.of.Table))
 }

@@ -53,6 +53,16 @@ func TestMirrorNoticesOtherValues(t *testing.T) {
 			s.suspects(t, false)
 		})
 	}
+	t.Run("a wrapped mirror fails", func(t *testing.T) {
+		c, s := keyed[row](t, w, columns, "id")
+		s.sendAll(t, row{one, "a"})
+		w.exec(t, "UPDATE "+table(c.Table)+" SET word = 'x'")
+		s.suspects(t, true)
+		s.doubts.since = time.Now().Add(-2 * unheard)
+		check(t, s.Tend(t.Context()))
+		s.board.heard.Store(false)
+		failsWith(t, s.Tend(t.Context()), "a type wraps it")
+	})
 	t.Run("a busy mirror, seen from another process", func(t *testing.T) {
 		c, s := keyed[row](t, w, columns, "id")
 		s.sendAll(t, row{one, "a"})

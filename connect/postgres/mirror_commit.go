@@ -98,13 +98,14 @@ func (m *mirror) each(f func(*target) error) error {
 
 // describe reads the targets.
 func (m *mirror) describe(ctx context.Context) error {
-	var shapes, types, forms []string
+	var shapes, types, forms, fields []string
 	err := m.each(func(t *target) error {
 		err := t.describe(ctx, m)
 		shapes, types, forms = append(shapes, t.layout.Shape), append(types, t.layout.Types), append(forms, t.layout.Forms)
+		fields = append(fields, t.layout.Fields)
 		return err
 	})
-	m.layout = layout{strings.Join(shapes, "; "), strings.Join(types, "; "), strings.Join(forms, "; ")}
+	m.layout = layout{strings.Join(shapes, "; "), strings.Join(types, "; "), strings.Join(forms, "; "), strings.Join(fields, "")}
 	return err
 }
 

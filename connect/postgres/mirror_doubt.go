@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
@@ -38,6 +39,9 @@ func (m *mirror) review() {
 	l := &m.ledger
 	m.doubts.oldKeys = l.Shape != "" && l.Types == ""
 	hasAll := l.Begins || l.Backlog.Whole
+	if l.Asks == 0 && l.Shape != "" && l.Fields != m.layout.Fields {
+		m.renew()
+	}
 	if l.request() != 0 {
 		m.doubts.unsaved = true // the step may have another name
 	}
@@ -49,12 +53,25 @@ func (m *mirror) review() {
 		m.doubt(fmt.Sprintf("it was written as %s, and the job now has %s", l.Shape, m.layout.Shape))
 	case l.Types == "" && slices.Contains(m.targets[0].nullsSide, true):
 		m.doubt("it may have zero values for the missing side of a join")
-	case l.Types == "", hasAll && l.Forms == m.layout.Forms:
+	case l.Types == "", hasAll && l.Forms == m.layout.Forms && !l.Flawed && !l.Backlog.Flawed:
 		l.layout = m.layout
 	case l.Types != m.layout.Types:
 		m.doubt(fmt.Sprintf("its columns had the types %s, and now have %s", l.Types, m.layout.Types))
 	}
 	m.board.enter(sinkName{m.db.task.Topology, m.writer.Step()}, m)
+}
+
+// renew asks for the whole table, whose rows are right but may have another form. Rounds are applied meanwhile.
+func (m *mirror) renew() {
+	l := &m.ledger
+	if !m.rules.RefusesRisks() {
+		m.layout.Fields = l.Fields // the start under the latest rules renews them
+		return
+	}
+	if l.Fields == "" { // release 0.4 stored none, so the form may well be the same
+		l.Sum = nil
+	}
+	l.Fields, l.Suspects = m.layout.Fields, rand.Uint64()|1
 }
 
 // reviewKeys looks for a key that release 0.3 has made without zeroMark. Its row would be deleted
@@ -99,7 +116,7 @@ func (m *mirror) stored(p plan) {
 	m.asks.Store(m.ledger.request())
 	if why != "" && now.Sub(d.warned) > warnEvery {
 		d.warned = now
-		const text = "postgres: table %s may differ from the job's rows: %s. The mirror compares all rows, and corrects it"
+		const text = "postgres: the mirror compares table %s with all rows, and corrects it: %s"
 		m.writer.Notice(fmt.Sprintf(text, m.of.Table, why))
 	}
 	switch {
@@ -116,7 +133,6 @@ func (m *mirror) showDoubt() {
 	const waits = "postgres: table %s stays as it is until the job sends all its rows: %s"
 	switch {
 	case m.ledger.Asks == 0:
-		m.warnOfSuspicion()
 	case !m.rules.MirrorsHeal():
 		m.show(fmt.Errorf(waits, m.of.Table, "drain the job and start it again, which upgrades its log"))
 	case time.Since(m.doubts.since) > unanswered:
@@ -197,7 +213,7 @@ func (m *mirror) files(tx transaction) (text string, err error) {
 		return "", err
 	}
 	err = m.each(func(t *target) error {
-		columns, err := t.declarations(tx.ctx, tx.tx)
+		columns, err := m.db.declarations(tx.ctx, tx.tx, t.of)
 		for _, c := range columns {
 			text += fmt.Sprint(" ", c.number)
 		}
@@ -235,6 +251,9 @@ func (m *mirror) Due() time.Time {
 func (m *mirror) Tend(ctx context.Context) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if err := m.refuseUnheard(); err != nil {
+		return err
+	}
 	if !m.doubts.unsaved && m.ledger.Backlog.UpTo == 0 {
 		m.counter.next = time.Now().Add(2 * time.Second)
 		m.showDoubt()

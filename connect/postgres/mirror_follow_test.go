@@ -134,6 +134,28 @@ func TestMirrorFollowsMigrations(t *testing.T) {
 		}
 		w.start(copied[wider](w)).equals("TABLE m", "SELECT id, v, 'kept', n FROM t")
 	})
+	for name, together := range map[string]bool{"a document changes": false, "a document changes together": true} {
+		apart(t, pg, name, cells("int", "jsonb"), func(w *world) {
+			type (
+				first struct{ A int64 }
+				wider struct{ A, B int64 }
+				other struct {
+					A int64 `json:"a"`
+					B int64 `json:",omitempty"`
+				}
+			)
+			r := route{together: together, open: w.open}
+			becomes := func(document string, declare func(*postgres.Database)) {
+				j := w.start(declare)
+				j.equals("SELECT id, v FROM m", "SELECT id, jsonb_build_object("+document+") FROM t")
+				j.stop()
+			}
+			becomes("'A', v", mapped(r, func(c cell[int64]) cell[first] { return cell[first]{c.ID, first{c.V}} }))
+			becomes("'A', v, 'B', 0", mapped(r, func(c cell[int64]) cell[wider] { return cell[wider]{c.ID, wider{A: c.V}} }))
+			becomes("'a', v", mapped(r, func(c cell[int64]) cell[other] { return cell[other]{c.ID, other{A: c.V}} }))
+			w.lost("")
+		})
+	}
 	apart(t, pg, "the target refers to the source", cells("text", "text"), func(w *world) {
 		w.exec("ALTER TABLE m ADD FOREIGN KEY (id) REFERENCES t ON DELETE CASCADE")
 		j := w.start(copied[cell[string]](w))
@@ -222,7 +244,7 @@ func TestMirrorWaitsForAWholeResult(t *testing.T) {
 	}
 	// stays waits for the doubt, and for as long as the step before the mirror takes to see it twice.
 	stays := func(j *job) {
-		j.says("may differ")
+		j.says("compares table")
 		j.answers("SELECT count(*) FROM askback_positions, pg_sleep(2.5) WHERE position LIKE '%asks%'", "1")
 		j.equals("SELECT id, v FROM m", "VALUES (1, 1), (2, 2)")
 	}

@@ -115,7 +115,9 @@ func TestMirrorTargets(t *testing.T) {
 		}
 		c, s := keyed[row](t, w, "id int PRIMARY KEY, v numeric(3, 1)", "id")
 		s.sendAll(t, row{1, 1.26})
+		failsWith(t, s.refused, "does not fit the type numeric(3,1)")
 		w.exec(t, "ALTER TABLE "+table(c.Table)+" ALTER v TYPE numeric")
+		s.tries = pace{}
 		failsWith(t, s.Tend(t.Context()), "another type")
 		s = claim[row](t, c, s.serial)
 		check(t, s.Tend(t.Context()))

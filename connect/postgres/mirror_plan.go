@@ -47,6 +47,8 @@ type layout struct {
 	Shape string `json:"shape,omitempty"` // the table, key and columns
 	Types string `json:"types,omitempty"` // of the columns; release 0.3 stored none
 	Forms string `json:"forms,omitempty"` // as much of these as decides how values are encoded
+	// Fields stands for the types of the program that decide how values are encoded; see mirrorRow.encoding.
+	Fields string `json:"fields,omitempty"`
 }
 
 // A backlog is the rounds that have ended, and are staged but not applied.
@@ -56,6 +58,8 @@ type backlog struct {
 	Rows   int64 `json:"rows"`            // in the table after them
 	Whole  bool  `json:"whole,omitempty"` // the first round is the whole table
 	Net    bool  `json:"net,omitempty"`   // no key has two writes
+	// Flawed tells that a value could not be encoded. Another type of its column may take it.
+	Flawed bool `json:"flawed,omitempty"`
 }
 
 // counts are numbers of writes, by op from Insert on.
@@ -134,7 +138,7 @@ func (p *plan) end(l *ledger, last []write, commit write, defers bool) {
 		p.tail, p.extends = append(p.tail, last...), true
 		l.Backlog = backlog{
 			UpTo: commit.serial, Writes: was.Writes + n, Rows: commit.rows,
-			Whole: was.Whole || l.Begins, Net: was.Writes == 0 || was.Net && n == 0,
+			Whole: was.Whole || l.Begins, Net: was.Writes == 0 || was.Net && n == 0, Flawed: was.Flawed || l.Flawed,
 		}
 	case n > int64(len(last)):
 		p.staged, p.from, p.head, p.rows = l.Staged, commit.serial-n, last, commit.rows

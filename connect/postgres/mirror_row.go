@@ -3,6 +3,7 @@ package postgres
 import (
 	"cmp"
 	"fmt"
+	"hash/crc32"
 	"reflect"
 	"slices"
 	"strconv"
@@ -10,6 +11,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	rowtype "github.com/askback/askback/internal/row"
 	tables "github.com/askback/askback/table"
 )
 
@@ -60,6 +62,49 @@ func (r *mirrorRow) findFields() {
 		r.plain = append(r.plain, !hasForm(field))
 		r.sides = append(r.sides, slices.DeleteFunc(slices.Clone(all), func(s side) bool { return !s.holds(field) }))
 	}
+}
+
+// encoding returns a text that changes if a deploy may give an unchanged row other values in the target: with the
+// fields or tags of a document, a method that encodes a field, or Config.Location. It is "" for plain fields.
+func (r *mirrorRow) encoding() string {
+	var text strings.Builder
+	if r.Location != nil {
+		text.WriteString(r.Location.String())
+	}
+	for i, field := range r.columns {
+		if form := describeEncoding(field.Type(), nil); form != "" {
+			fmt.Fprint(&text, i, form)
+		}
+	}
+	if text.Len() == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%08x", crc32.ChecksumIEEE([]byte(text.String())))
+}
+
+// describeEncoding is that for one type, which is a part of those above.
+func describeEncoding(t reflect.Type, above []reflect.Type) (text string) {
+	switch kind := rowtype.KindOf(t); {
+	case t == rowtype.TimeType, t == rowtype.DecimalType, slices.Contains(above, t):
+		return ""
+	case kind == rowtype.Null:
+		return describeEncoding(rowtype.Nullable(t), above)
+	}
+	for _, method := range []string{"Value", "MarshalText", "MarshalJSON"} {
+		if _, has := reflect.PointerTo(t).MethodByName(method); has {
+			text += method
+		}
+	}
+	switch above = append(above, t); t.Kind() {
+	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
+		text += describeEncoding(t.Elem(), above)
+	case reflect.Struct:
+		for f := range t.Fields() {
+			text += fmt.Sprintf("{%s %q %v %v %s}", f.Name, f.Tag.Get("json"), f.Anonymous, f.Type.Kind(),
+				describeEncoding(f.Type, above))
+		}
+	}
+	return text
 }
 
 // A side is Left or Right of a table.Pair in the place of a mirrorRow.

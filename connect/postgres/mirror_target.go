@@ -95,7 +95,7 @@ func (t *target) readTarget(ctx context.Context, of *mirror) (err error) {
 	if err := d.respell(ctx, t.of); err != nil {
 		return err
 	}
-	t.columns, err = t.declarations(ctx, d.conn) // first, so that a change from here on is noticed
+	t.columns, err = d.declarations(ctx, d.conn, t.of) // first, so that a change from here on is noticed
 	if err != nil {
 		return err
 	}
@@ -106,8 +106,9 @@ func (t *target) readTarget(ctx context.Context, of *mirror) (err error) {
 	if err != nil {
 		return err
 	}
-	t.row.warnOfLoss(t.of, t.types, of.writer.Notice)
-	warnOfCuts(t.of, t.types, of.writer.Notice)
+	if err := t.row.refuseUnmapped(d); err != nil {
+		return err
+	}
 	t.nullsSide = make([]bool, len(t.types))
 	var types, forms []string
 	for i, typ := range t.types {
@@ -120,7 +121,7 @@ func (t *target) readTarget(ctx context.Context, of *mirror) (err error) {
 	}
 	t.layout = layout{
 		Shape: fmt.Sprintf("table %s, key %v, columns %v", t.of.Table, t.of.Key, t.of.Columns) + t.row.packing,
-		Types: strings.Join(types, ", "), Forms: strings.Join(forms, ", "),
+		Types: strings.Join(types, ", "), Forms: strings.Join(forms, ", "), Fields: t.row.encoding(),
 	}
 	return d.row(ctx, d.conn, "SELECT getdatabaseencoding() <> 'SQL_ASCII'").Scan(&t.checksText)
 }
@@ -158,15 +159,15 @@ func (t *target) probe() string {
 
 func (t *target) keyless() bool { return len(t.of.Key) == 0 }
 
-func (t *target) declarations(ctx context.Context, q querier) ([]declaration, error) {
+func (d *database) declarations(ctx context.Context, q querier, c *Config) ([]declaration, error) {
 	const query = "SELECT attname::text, format_type(atttypid, atttypmod), attnotnull, attidentity = 'a', attnum " +
 		"FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0"
-	all := make([]declaration, len(t.of.Columns))
+	all := make([]declaration, len(c.Columns))
 	var name string
 	var one declaration
 	places := []any{&name, &one.declared, &one.notNull, &one.always, &one.number}
-	err := t.db.each(ctx, q, query, []any{table(t.of.Table)}, places, func() {
-		i := t.of.column(name)
+	err := d.each(ctx, q, query, []any{table(c.Table)}, places, func() {
+		i := c.column(name)
 		if i >= 0 {
 			all[i] = one
 		}
@@ -179,7 +180,7 @@ var errAltered = errors.New("has another type now")
 
 // sameTypes makes sure that no value was cast to a type that its column has had earlier.
 func (t *target) sameTypes(tx transaction) error {
-	now, err := t.declarations(tx.ctx, tx.tx)
+	now, err := t.db.declarations(tx.ctx, tx.tx, t.of)
 	if err != nil {
 		return err
 	}

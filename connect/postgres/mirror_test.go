@@ -283,6 +283,7 @@ func claim[T any](t *testing.T, c Config, serial *int64) script[T] {
 	w := sink.NewWriter(func(bolt.Task) (sink.Conn, error) { return nil, nil }, sink.Options{})
 	check(t, w.Prepare(contextOf(1)))
 	s.mirror = newMirror([]*mirrorRow{row}, w, new(board), w.Task())
+	s.board.heard.Store(true)
 	t.Cleanup(func() { check(t, s.Close()) })
 	must.Get(s.Claim(t.Context()))
 	return s

@@ -28,6 +28,7 @@ import (
 // each is like a Mirror.
 func Together(name string, shared Config, first Target, others ...Target) {
 	g := &together{shared: shared, targets: append([]Target{first}, others...), board: new(board)}
+	g.board.heard.Store(true)
 	hash := fnv.New64a()
 	for _, t := range g.targets {
 		fmt.Fprintf(hash, "%q %q %q %q;", t.config.Table, t.config.Key, t.config.Columns, relation.Layout(t.row))

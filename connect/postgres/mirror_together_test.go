@@ -142,7 +142,7 @@ func TestMirrorsTogetherAgreeUnderKills(t *testing.T) {
 	j.hasShop()
 	stopReader()
 	said := w.said.String()
-	if strings.Contains(said, "may differ") || strings.Contains(said, "last good round") {
+	if strings.Contains(said, "compares table") || strings.Contains(said, "last good round") {
 		t.Error(said)
 	}
 	t.Log("the reader has seen", states.Load(), "states")

@@ -14,7 +14,10 @@ import (
 type sinkName struct{ job, step string }
 
 // A board has the mirrors that run in this process.
-type board struct{ mirrors sync.Map }
+type board struct {
+	mirrors sync.Map
+	heard   atomic.Bool // table.To has seen that the mirror is a relation.Asker, so no type wraps it
+}
 
 func (b *board) enter(name sinkName, m *mirror) { b.mirrors.Store(name, m) }
 

@@ -107,8 +107,7 @@ func (w *heldWriter[T]) Write(ctx context.Context, v T) error {
 type values struct {
 	place    reflect.Value
 	columns  []reflect.Value
-	unmapped error             // names the fields that have no column, until warnOfLoss has told it
-	watches  []codec.JSONWatch // of the columns
+	unmapped error // names the fields that have no column
 }
 
 // derive finds the field of each column, and the columns if the Config names none.

@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"reflect"
 	"time"
 
 	"github.com/askback/askback/internal/stored/meaning"
@@ -24,6 +25,8 @@ type Declaration struct {
 	Semantics string
 	// When returns the func(T) time.Time of the output. It is given that of the first input, or nil. It may be nil.
 	When func(input any) any
+	// Sorts returns the fields of its input by whose texts it orders rows. It may be nil.
+	Sorts func() []RowField
 
 	Feed  *Feed  // it makes the edits of base tables
 	Base  uint32 // of a base table, whose input is a feed: its id there
@@ -33,6 +36,18 @@ type Declaration struct {
 
 // A Copier is a source that sends all rows of a table again when their type has changed.
 type Copier interface{ CopiesAgain() }
+
+// A RowField names a field of a struct, or of a struct within that one.
+type RowField struct {
+	Of   reflect.Type
+	Name string
+}
+
+// An EnumSource is a source whose texts may be labels, which have another order than their bytes.
+type EnumSource interface {
+	// SortedBy is called before the source is opened, for each later step with Declaration.Sorts.
+	SortedBy(step string, fields []RowField)
+}
 
 // A KeyEncoder is a source that may give its tables keys in a form of its own, which a program cannot know.
 type KeyEncoder interface{ EncodesKeys() bool }

@@ -1,6 +1,7 @@
 package follow
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -90,6 +91,7 @@ type part struct {
 	Key                          []string // the columns of the index that identifies its rows in the log, by their names
 	Stored, Virtual              bool     // it has such generated columns
 	Age                          int32    // of Attach
+	Written                      origin   // of its row in pg_class
 	// It has never been truncated or rewritten, and is empty or has been a partition from its creation on.
 	Harmless bool
 }
@@ -106,7 +108,7 @@ tree (id, attach, age) AS (SELECT oid, '', 0 FROM root
 	UNION ALL SELECT inhrelid, i.xmin::text, age(i.xmin) FROM tree JOIN pg_inherits i ON inhparent = id),
 above (id) AS (SELECT oid FROM root UNION SELECT inhparent FROM above JOIN pg_inherits ON inhrelid = id),
 parts AS (SELECT c.oid::bigint, relfilenode::bigint AS file, c.oid::regclass::text AS name, relkind AS kind, attach, relpersistence = 'p' AS logged,
-	relreplident AS identity, age,
+	relreplident AS identity, age, json_build_object('xid', c.xmin::text::bigint, 'age', age(c.xmin)) AS written,
 	ARRAY(SELECT attname FROM pg_index, unnest(indkey) WITH ORDINALITY k (number, place), pg_attribute
 		WHERE indrelid = c.oid AND (indisreplident OR indisprimary AND relreplident = 'd')
 		AND attrelid = c.oid AND attnum = number AND place <= indnkeyatts ORDER BY attname) AS key,
@@ -146,8 +148,8 @@ SELECT root.oid::bigint, relfilenode::bigint AS file, root.oid::regclass::text A
 	(SELECT json_agg(c) FROM (SELECT attname AS name, concat_ws(' ', atttypid, atttypmod, attcollation) AS type, version, attnum AS number, id::bigint AS base, list AS array,
 		typcategory = 'S' AS textual, attgenerated AS generated, has_column_privilege(root.oid, attnum, 'SELECT') AS readable,
 		atttypid::bigint AS declared, attcollation::bigint AS collation, version::bigint AS xid, age,
-		(SELECT json_agg(l) FROM (SELECT oid::bigint, enumlabel AS text, xmin::text::bigint AS xid, age(xmin)
-			FROM pg_enum WHERE enumtypid = id) l) AS labels,
+		(SELECT json_agg(l) FROM (SELECT oid::bigint, enumlabel AS text, enumsortorder AS rank,
+			xmin::text::bigint AS xid, age(xmin) FROM pg_enum WHERE enumtypid = id) l) AS labels,
 		CASE WHEN NOT list AND (typtype = 'c' OR typtype = 'e' AND id <> atttypid) THEN '::' || id::regtype END AS cast,
 		(SELECT current_setting('lc_monetary') FROM types u
 			WHERE u.number = attributes.attnum AND u.id = 'money'::regtype LIMIT 1) AS monetary,
@@ -238,6 +240,9 @@ func (r *reader) describe(ctx context.Context) (tables []*source, err error) {
 			continue
 		}
 		t.findColumns()
+		if err := cmp.Or(t.checkFields(), t.checkOrder()); err != nil && r.refusesRisks() {
+			return nil, err
+		}
 		l.check(t)
 		tables = append(tables, t)
 	}

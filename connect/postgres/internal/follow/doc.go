@@ -7,7 +7,7 @@
 //	catalog.go  what each table looks like
 //	advice.go   what the database lacks, as SQL
 //	mark.go     whether the rows that were copied are still those of the table
-//	unsent.go   warns a stream of changes that the log does not have
+//	unsent.go   whether a stream's table has changed outside of the log
 //	labels.go   whether a label of an enum in the log still has that name
 //	reader.go   decides what is copied, and where rounds end
 //	copy.go     reads rows by SQL

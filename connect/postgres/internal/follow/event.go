@@ -23,6 +23,7 @@ type Field struct {
 	Column, Name string
 	Type         reflect.Type
 	Offset       uintptr
+	SortedBy     string // a step that orders rows by its text, or ""
 }
 
 // An Op is a kind of Event.

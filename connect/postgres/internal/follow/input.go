@@ -12,6 +12,7 @@ import (
 	"github.com/askback/askback/connect"
 	"github.com/askback/askback/internal/connector/localrun"
 	connector "github.com/askback/askback/internal/connector/source"
+	"github.com/askback/askback/internal/stored/rules"
 )
 
 // A Config is a postgres.FollowConfig, with the steps that read the source.
@@ -20,6 +21,7 @@ type Config struct {
 	DSN               func() (string, error)
 	Publication, Slot string
 	NoCopy, Plaintext bool
+	AcceptLoss        bool
 	Targets           []Target
 	Tie               *Tie  // may be nil
 	Err               error // of their declarations
@@ -67,6 +69,9 @@ func (c *Config) Open(task bolt.Task) (connect.Input[Event, Position], error) {
 	}
 	return &input{Config: c, task: task}, nil
 }
+
+// refusesRisks is that of the task's rules.
+func (in *input) refusesRisks() bool { return rules.Rules(in.task.Rules).RefusesRisks() }
 
 // Capabilities implements source.Capable.
 func (in *input) Capabilities() connector.Capabilities {

@@ -1,6 +1,10 @@
 package follow
 
-import "strings"
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
 
 // A new label of an enum copies no table. But it may have been used and renamed before the source saw the
 // catalog, and the log has the name of its time. So the labels in the log are checked.
@@ -9,7 +13,24 @@ import "strings"
 type label struct {
 	OID    uint32
 	Text   string
+	Rank   float64
 	origin // it was added or renamed then
+}
+
+// checkOrder refuses a step that would order the labels of an enum otherwise than SQL does.
+func (t *source) checkOrder() error {
+	byRank := func(a, b label) int { return cmp.Compare(a.Rank, b.Rank) }
+	byText := func(a, b label) int { return cmp.Compare(a.Text, b.Text) }
+	for _, f := range t.Fields {
+		labels := slices.SortedFunc(slices.Values(t.column(f.Column).Labels), byRank)
+		if f.SortedBy != "" && !slices.IsSortedFunc(labels, byText) {
+			return refuse("step %q orders field %s by the alphabet, and column %q of table %s is an enum with another "+
+				"order: give the field an integer type whose UnmarshalText yields the rank of a label. "+
+				"To order by the alphabet, have the step's function return strings.Clone of the field",
+				f.SortedBy, f.Name, f.Column, t.Name)
+		}
+	}
+	return nil
 }
 
 // An enum has the labels of a column by their text. In an array that is the text between the quotes.

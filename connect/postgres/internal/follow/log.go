@@ -211,8 +211,7 @@ func (r *reader) apply(ctx context.Context, kind byte, m []byte, sent int64) err
 			return nil
 		}
 		if r.at.Last = r.commit; kind == 'T' {
-			r.truncate(m)
-			return nil
+			return r.truncate(ctx, m)
 		}
 		return r.change(ctx, kind, m, described)
 	}
@@ -294,16 +293,23 @@ func (r *reader) done(all *Event) {
 	}
 }
 
-func (r *reader) truncate(m []byte) {
+func (r *reader) truncate(ctx context.Context, m []byte) error {
 	var all Event
 	for m = m[min(5, len(m)):]; len(m) >= 4; m = m[4:] {
 		for _, t := range r.tables {
-			if t.OID == binary.BigEndian.Uint32(m) && r.wants(t) {
-				r.add(&all, Event{Op: Truncate}, t)
+			if t.OID != binary.BigEndian.Uint32(m) || !r.wants(t) {
+				continue
 			}
+			if t.Stream && t.silentParts() != nil {
+				if err := r.explainTruncation(ctx, t.index); err != nil || r.wire == nil {
+					return err
+				}
+			}
+			r.add(&all, Event{Op: Truncate}, t)
 		}
 	}
 	r.done(&all)
+	return nil
 }
 
 // change takes an insert, an update or a delete. Described is the table that the server has described for it.
@@ -357,18 +363,15 @@ func (r *reader) vet(ctx context.Context, b *binding, described uint32) error {
 	// Before the first change of a partition the server describes the root, at which bind reads the catalog,
 	// and then the partition.
 	if described != 0 && b.Kind == "p" && !r.tables[b.index].hasPart(described) {
-		r.copyAgain(ctx, b.source, "its log has rows of a partition that is gone")
-		return nil
+		return r.copyAgain(ctx, b.source, "its log has rows of a partition that is gone")
 	}
 	if !b.whole || described != 0 && b.missesKey(r.identity) {
-		r.copyAgain(ctx, b.source, "for a time its log has lacked a column or the key")
-		return nil
+		return r.copyAgain(ctx, b.source, "for a time its log has lacked a column or the key")
 	}
 	for _, p := range b.premises {
 		if !p.precedes(r.xid) {
 			r.probed = "" // its age may be out of date
-			r.copyAgain(ctx, b.source, p.otherwise)
-			return nil
+			return r.copyAgain(ctx, b.source, p.otherwise)
 		}
 	}
 	if r.knowsLabels(b) {
@@ -382,7 +385,7 @@ func (r *reader) vet(ctx context.Context, b *binding, described uint32) error {
 		return err
 	}
 	if !r.knowsLabels(b) {
-		r.copyAgain(ctx, b.source, "its log has a label of an enum that was renamed since")
+		return r.copyAgain(ctx, b.source, "its log has a label of an enum that was renamed since")
 	}
 	return nil
 }

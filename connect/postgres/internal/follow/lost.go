@@ -1,23 +1,23 @@
 package follow
 
 import (
-	"context"
 	"errors"
 	"reflect"
 
 	"github.com/askback/askback/internal/codec"
-	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/row"
 )
 
-// warnOfLoss warns once of the fields that the columns of a table cannot fill.
-func (t *source) warnOfLoss(ctx context.Context) {
+// checkFields refuses a type with fields that the columns of a table cannot fill.
+func (t *source) checkFields() error {
 	fields := t.Unread
 	for _, f := range t.Fields {
 		fields = errors.Join(fields, unread(f.Type, f.Name, t.column(f.Column)))
 	}
-	lost := reading.LossOf(t.Type, "read from table "+t.Name, fields)
-	lost.Tell(ctx)
+	if fields == nil {
+		return nil
+	}
+	return refuse("%v loses data when it is read from table %s: %w", t.Type, t.Name, fields)
 }
 
 // unread names the parts of a field that stay zero if its column is decoded as JSON. It returns nil if there are none.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -36,6 +37,8 @@ type reader struct {
 	probe  string    // the prepared one
 	probed string    // its result before the tables were described
 
+	unsent map[int]error // by target; see checkUnsent
+
 	copier
 	tying
 	log
@@ -67,9 +70,6 @@ func (r *reader) open(ctx context.Context) (err error) {
 	}
 	if r.startLSN == 0 || r.server.End < r.startLSN { // a promoted standby may have less
 		r.startLSN = r.server.End
-	}
-	for _, t := range r.tables {
-		t.warnOfLoss(ctx)
 	}
 	if strings.Contains(r.server.Synchronous, "*") {
 		warn(ctx, "synchronous_standby_names has a *, so the server may take this source for a standby that has a commit: name the standbys")
@@ -178,6 +178,8 @@ func (r *reader) step(ctx context.Context) error {
 		return r.copyChunk(ctx, r.tables[p.first(copying)])
 	case p.first(due) >= 0:
 		return r.beginCopy(ctx, r.tables[p.first(due)])
+	case len(r.unsent) > 0 && r.at.LSN >= r.at.Until:
+		return r.unsent[slices.Min(slices.Collect(maps.Keys(r.unsent)))]
 	case r.wire == nil:
 		r.busy = true
 		return r.dial(ctx)
@@ -231,17 +233,20 @@ func (r *reader) review(ctx context.Context) error {
 			r.probe, r.probed = probe, ""
 			continue
 		}
+		before := r.tables
 		r.tables, r.probed = tables, now
-		return r.compare(ctx)
+		return r.compare(ctx, before)
 	}
 }
 
-func (r *reader) compare(ctx context.Context) error {
+// compare takes the tables as they were described before.
+func (r *reader) compare(ctx context.Context, before []*source) error {
 	p := r.at.Plan
 	if p.Publication != r.server.Publication {
 		return gapf("publication %s is not the one that slot %s began with", r.Publication, p.Slot)
 	}
 	var marks []mark
+	clear(r.unsent)
 	for _, t := range r.tables {
 		m := t.mark()
 		was, known := p.markOf(t.Target)
@@ -250,7 +255,9 @@ func (r *reader) compare(ctx context.Context) error {
 		case !known || was.Stage == due:
 		case t.continues(was, m):
 			m.From, m.Stage = was.From, was.Stage
-			t.warnOfUnsent(ctx, was.Basis, m.Basis)
+			if err := r.checkUnsent(ctx, t, before[t.index], was.Basis, &m); err != nil {
+				return err
+			}
 			if t.Stream && m.Stage == copying && was.Columns != m.Columns {
 				warn(ctx, "the copy of table %s begins again: its primary key has changed", t.Name)
 				m.Stage = due
@@ -258,7 +265,10 @@ func (r *reader) compare(ctx context.Context) error {
 		case t.Stream:
 			return gapf("table %s was replaced, or its publication was altered, so the log may lack changes for step %q", t.Name, t.Step)
 		default:
-			r.warnOfCopy(ctx, t, fmt.Sprintf("its columns, its partitions, its publication or the type %v have changed", t.Type))
+			const why = "its columns, the labels of its enums, its partitions, its publication or the type %v have changed"
+			if err := r.announceCopy(ctx, t, fmt.Sprintf(why, t.Type)); err != nil {
+				return err
+			}
 		}
 		if t.Stream && r.NoCopy {
 			m.Stage = copied
@@ -275,10 +285,13 @@ func (r *reader) compare(ctx context.Context) error {
 }
 
 // copyAgain gives up the rows of a table.
-func (r *reader) copyAgain(ctx context.Context, t *source, why string) {
-	r.warnOfCopy(ctx, t, why)
+func (r *reader) copyAgain(ctx context.Context, t *source, why string) error {
+	if err := r.announceCopy(ctx, t, why); err != nil {
+		return err
+	}
 	r.edit().Marks[t.index].Stage = due
 	r.hangUp()
+	return nil
 }
 
 // fill notes that a target gets a row.

@@ -57,7 +57,7 @@ func (r *reader) renew(ctx context.Context, err error) error {
 		p.Marks[i].Stage, p.Marks[i].From = due, 0
 	}
 	r.at = Position{Plan: p}
-	r.queue, r.unseen, r.copier = nil, nil, copier{}
+	r.queue, r.unseen, r.unsent, r.copier = nil, nil, nil, copier{}
 	r.started, r.unflushed = false, false
 	r.awaitSnapshot()
 

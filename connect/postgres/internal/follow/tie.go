@@ -77,10 +77,17 @@ func (r *reader) checkEnds(ctx context.Context, err error) error {
 // firstRoundIsPresent reports whether the first round after a start waits until the source has caught up.
 func (c *Config) firstRoundIsPresent() bool { return c.Tie == nil || c.Tie.Present }
 
-// warnOfCopy tells that a table is copied again. No round ends meanwhile, so a tied stream loses its commit order.
-func (r *reader) warnOfCopy(ctx context.Context, t *source, why string) {
-	if r.Tie != nil {
-		why += ". Enrich joins the values until then to the tables as they are after the copy"
+// announceCopy precedes another copy of a table. No round ends meanwhile, so a tied stream loses its commit order.
+func (r *reader) announceCopy(ctx context.Context, t *source, why string) error {
+	const late = "Enrich joins the values until then to the tables as they are after the copy"
+	switch {
+	case r.Tie == nil || !r.refusesRisks():
+	case r.AcceptLoss:
+		why += ". " + late
+	default:
+		return refuse("table %s must be copied again: %s. %s: to accept that, resume once with FollowConfig.AcceptLoss",
+			t.Name, why, late)
 	}
 	warn(ctx, "table %s is copied again: %s", t.Name, why)
+	return nil
 }

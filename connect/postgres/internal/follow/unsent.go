@@ -1,9 +1,13 @@
 package follow
 
-import "context"
+import (
+	"context"
+	"fmt"
+	"slices"
+)
 
 // A basis is what the rows of a stream's table depend on, beside its log. A table is copied again when that
-// changes. A stream cannot take back what it has emitted, so it warns. The sums are short: a position has 4 KiB.
+// changes. A stream cannot take back what it has emitted, so it fails. The sums are short: a position has 4 KiB.
 type basis struct {
 	Parts uint32 // a sum with a term for each of silentParts; 0 if the basis is unknown
 	// Values stands for the columns that the target reads. It is comparable while Reads, their names, is the same.
@@ -32,22 +36,88 @@ func (t *source) basis() basis {
 	return b
 }
 
-// warnOfUnsent warns if the rows of a stream's table may have changed without the log.
-func (t *source) warnOfUnsent(ctx context.Context, was, now basis) {
-	var why string
-	switch {
+// unsentSince returns how the rows of a stream's table may have changed without the log, or "".
+func (t *source) unsentSince(was basis) string {
+	switch now := t.basis(); {
 	case was.Parts == 0:
-		return
 	case was.Versions != now.Versions && was.File != now.File:
-		why = "it was rewritten by a change of its columns"
+		return "it was rewritten by a change of its columns"
 	case was.Reads == now.Reads && was.Values != now.Values:
-		why = "a column was replaced"
+		return "a column was replaced"
 	case !t.cameHarmlessly(was.Parts, now.Parts):
-		why = "it or one of its partitions was attached, detached, truncated or rewritten, or a label of an " +
-			"enum renamed"
-	default:
-		return
+		return "it or one of its partitions was attached, detached, truncated or rewritten, or a label of an enum renamed"
 	}
-	warn(ctx, "step %q emits nothing for rows of table %s that may have changed without the log: %s. "+
-		"Use postgres.Table, which copies the table again", t.Step, t.Name, why)
+	return ""
+}
+
+// checkUnsent compares a stream's table with its stored basis, and may change its new mark. The log may yet explain a
+// difference by a TRUNCATE. So the mark keeps its basis, and the reader fails when it has read the log up to now.
+func (r *reader) checkUnsent(ctx context.Context, t, before *source, was basis, m *mark) error {
+	if t.unsentSince(was) == "" || !r.refusesRisks() {
+		return nil
+	}
+	kept, err := r.withoutCompaction(ctx, t, before)
+	if err != nil {
+		return err
+	}
+	why := kept.unsentSince(was)
+	const text = "step %q emits nothing for rows of table %s that have changed outside of the log: %s"
+	switch {
+	case why == "":
+	case m.Stage == copying:
+		m.Stage = due
+	case r.AcceptLoss:
+		warn(ctx, text+"; AcceptLoss goes on", t.Step, t.Name, why)
+	default:
+		if r.unsent == nil {
+			r.unsent = map[int]error{}
+		}
+		m.Basis = was
+		r.unsent[t.index] = refuse(text+". To go on without these changes, set FollowConfig.AcceptLoss. "+
+			"To get all rows again, set FollowConfig.Slot to a new name", t.Step, t.Name, why)
+		return r.stamp(ctx)
+	}
+	return nil
+}
+
+// withoutCompaction returns a table in which the parts that VACUUM FULL or CLUSTER has rewritten have the files that
+// they had before. Only these two commands put rows into a new file that are older than the file.
+func (r *reader) withoutCompaction(ctx context.Context, t, before *source) (*source, error) {
+	const query = "SELECT EXISTS (SELECT FROM ONLY %s WHERE age(xmin) > " +
+		"(SELECT age(xmin) FROM pg_class WHERE oid = %d)) AS older"
+	kept := *t
+	kept.Parts = slices.Clone(t.Parts)
+	for _, old := range before.Parts {
+		i := slices.IndexFunc(t.Parts, func(p part) bool { return p.OID == old.OID && p.File != old.File })
+		if i < 0 {
+			continue
+		}
+		var rows struct{ Older bool }
+		err := r.db.get(ctx, &rows, fmt.Sprintf(query, t.Parts[i].Name, old.OID))
+		if err != nil && sqlState(err) != "42501" { // the role need not have the right to read a partition
+			return nil, err
+		}
+		if rows.Older {
+			kept.Parts[i].File = old.File
+		}
+	}
+	return &kept, nil
+}
+
+// explainTruncation precedes a TRUNCATE in the log of a stream's table. That empties the stream's table too, so the
+// new files are its basis, unless a later transaction has changed a part.
+func (r *reader) explainTruncation(ctx context.Context, target int) error {
+	if err := r.awaitCommit(ctx); err != nil {
+		return err
+	}
+	if err := r.review(ctx); err != nil {
+		return err
+	}
+	t := r.tables[target]
+	later := func(p part) bool { return p.Written.XID != r.xid && !p.Written.precedes(r.xid) }
+	if !slices.ContainsFunc(t.Parts, later) {
+		r.edit().Marks[target].Basis = t.basis()
+		delete(r.unsent, target)
+	}
+	return nil
 }

@@ -71,9 +71,11 @@ func (r *reader) followUpgrade(ctx context.Context, s slot, u upgrade) error {
 		switch {
 		case i < 0:
 		case t.Stream:
-			p.Marks[i].Shape = t.mark().Shape
+			p.Marks[i].Shape, p.Marks[i].Basis = t.mark().Shape, t.basis()
 		default:
-			r.warnOfCopy(ctx, t, why)
+			if err := r.announceCopy(ctx, t, why); err != nil {
+				return err
+			}
 			p.Marks[i].Stage = due
 		}
 	}
