@@ -250,8 +250,8 @@ func (k *copyKeeper) endRound(rows int64) (err error) {
 	// The keys that are left are those of others if the table has all that the mirror has counted.
 	unaccounted := k.follows && (!l.Sweeps || l.Count > rows)
 	if len(k.held) > 0 && unaccounted {
-		what := fmt.Sprintf("has %d keys that the table lacks, and the mirror cannot tell which are its own", len(k.held))
-		err = k.keepStale(what, "write to a new topic")
+		const what = "has %d keys that the table lacks, and the mirror cannot tell which are its own"
+		err = k.keepStale(fmt.Sprintf(what, len(k.held)), "write to a new topic")
 	}
 	if l.Sweeps && !k.owns {
 		l.Count = rows

@@ -340,7 +340,25 @@ func TestAnotherSnapshotFails(t *testing.T) {
 	putUpdate(b, topic, 1, `"name":"a"`)
 	putUpdate(b, topic, 2, `"name":"b"`)
 	w := newWatched(t).of(changeRows[person](b, topic)).becomes("{1,a} {2,b}")
-	putRows(b, topic, 0, `{"id":1}={"op":"r","source":{"snapshot":"true","ts_ms":7,"lsn":7},"after":{"id":1,"name":"c"}}`)
+	const source = `"source":{"snapshot":"true","ts_ms":7,"lsn":7}`
+	putRows(b, topic, 0, `{"id":1}={"op":"r",`+source+`,"after":{"id":1,"name":"c"}}`)
 	w.fails("another snapshot", "new topic", "kafka.AcceptLoss")
 	w.of(changeRows[person](b, topic, kafka.AcceptLoss)).becomes("{1,c} {2,b}")
+}
+
+// Without a schema, only the values of a key tell that its type has changed.
+func TestKeyBecomesText(t *testing.T) {
+	t.Parallel()
+	b := kafkatest.Fake(t, kafkatest.Options{})
+	for key, finds := range map[string]bool{"1": true, "1970-01-02": false} {
+		topic := b.Topic(1)
+		putUpdate(b, topic, 1, `"name":"a"`)
+		putRows(b, topic, 0, `{"id":"`+key+`"}={"op":"u","after":{"id":1,"name":"b"}}`)
+		w := newWatched(t).of(changeRows[person](b, topic))
+		if finds {
+			w.was("{1,b}")
+		} else {
+			w.fails("another type", "new topic")
+		}
+	}
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/askback/askback/internal/row"
 )
@@ -60,7 +62,7 @@ func (r *tableReader) altered(t *track, e *edit) (bool, error) {
 	}
 	isNew := t.head.offset >= t.Seen
 	if isNew {
-		if err := r.checkKinds(t); err != nil {
+		if err := r.checkKinds(t, e.Key); err != nil {
 			return false, err
 		}
 	}
@@ -93,7 +95,7 @@ const snapshotAnew = "have Debezium take a snapshot into a new topic, and read t
 const fromLog = 1
 
 // noteOrigin refuses a snapshot that follows other rows. Debezium takes one when it has lost its place in the log, and
-// sends no deletes for the time between. We cannot delete the rows that it lacks: a snapshot on demand may have a filter.
+// sends no deletes for the time between. We cannot delete the rows that it lacks, since it may have a filter.
 func (r *tableReader) noteOrigin(t *track) error {
 	origin := max(t.event.Snapshot(), fromLog)
 	again := origin != fromLog && t.Origin != 0 && t.Origin != origin
@@ -109,15 +111,24 @@ func (r *tableReader) noteOrigin(t *track) error {
 	return nil
 }
 
-// checkKinds refuses a key that has changed between number and text, if no schema tells what that means.
-func (r *tableReader) checkKinds(t *track) error {
+// checkKinds refuses a key that has changed between number and text, if no schema tells what that means. An integer
+// that has become its text still finds its row.
+func (r *tableReader) checkKinds(t *track, key string) error {
 	s, kinds := &r.load.Shape, t.event.KeyKinds()
 	typed := t.event.KeyTypes() != "" && s.Types != ""
 	if typed || !differ(kinds, s.Kinds) || !slices.Equal(t.event.KeyColumns(), s.Key) {
 		return nil
 	}
-	return r.risk("gets its primary key in another type, so events miss their rows unless an integer has become "+
-		"its text or the reverse", snapshotAnew)
+	was := strings.Fields(s.Kinds)
+	for i, kind := range strings.Fields(kinds) {
+		value, _ := strconv.QuotedPrefix(key) // a key is the quoted values of its columns
+		key = key[len(value):]
+		_, err := strconv.ParseInt(strings.Trim(value, `"`), 10, 64)
+		if kind != was[i] && (was[i] != "number" || err != nil) {
+			return r.risk("gets its primary key in another type, so events may miss their rows", snapshotAnew)
+		}
+	}
+	return nil
 }
 
 func (s *shape) storedBy() string {

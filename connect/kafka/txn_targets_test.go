@@ -43,7 +43,8 @@ func TestSinkFailsOnRecreatedTopic(t *testing.T) {
 		copies := func(text string) {
 			t.Helper()
 			putTexts(l.Broker, in, 0, text)
-			r.until("it has written "+text, func() bool { return slices.Contains(committedTexts(l.Broker, l.topic), text) })
+			written := func() bool { return slices.Contains(committedTexts(l.Broker, l.topic), text) }
+			r.until("it has written "+text, written)
 		}
 		recreate := func() {
 			l.Delete(l.topic)

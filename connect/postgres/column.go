@@ -45,10 +45,11 @@ const typesQuery = `WITH RECURSIVE walk (name, type, list, required, declared, m
 	SELECT attname, atttypid, false, attnotnull, format_type(atttypid, atttypmod), atttypmod
 	FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0
 	UNION ALL
-	SELECT name, CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END, list OR typtype <> 'd', required OR typnotnull, declared,
-		greatest(modifier, typtypmod)
+	SELECT name, CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END, list OR typtype <> 'd',
+		required OR typnotnull, declared, greatest(modifier, typtypmod)
 	FROM walk JOIN pg_type t ON t.oid = type WHERE typtype = 'd' OR typcategory = 'A' AND typelem <> 0
-) SELECT name::text, type::bigint, typcategory = 'S', list, required, declared, format_type(type, -1) || CASE WHEN list THEN '[]' ELSE '' END,
+) SELECT name::text, type::bigint, typcategory = 'S', list, required, declared,
+	format_type(type, -1) || CASE WHEN list THEN '[]' ELSE '' END,
 	CASE WHEN type = 'money'::regtype THEN 4 + scale(1::money::numeric) ELSE modifier END
 FROM walk JOIN pg_type t ON t.oid = type WHERE NOT (typtype = 'd' OR typcategory = 'A' AND typelem <> 0)`
 

@@ -38,24 +38,31 @@ func (c columnType) fit(parameter any) (any, error) {
 	remedy := ""
 	switch {
 	case scaled && (isText || scale < 0):
-		if decimalsOf(fmt.Sprint(parameter)) > scale {
+		if decimalsOf(textOf(parameter)) > scale {
 			remedy = "round it in the program, or give the column more decimals"
 		}
-	case c.is(pgtype.Float4OID) && !survives(fmt.Sprint(parameter), 32):
+	case c.is(pgtype.Float4OID) && !survives(textOf(parameter), 32):
 		remedy = "convert it to float32 in the program, or make the column double precision or numeric"
-	case c.is(pgtype.Float8OID) && !survives(fmt.Sprint(parameter), 64):
+	case c.is(pgtype.Float8OID) && !survives(textOf(parameter), 64):
 		remedy = "convert it to float64 in the program, or make the column numeric"
 	case c.is(pgtype.VarcharOID) && c.modifier > 0 && strings.HasSuffix(text, " "): // the server cuts only spaces off
 		if utf8.RuneCountInString(text) > c.modifier-modifierBase {
 			remedy = "shorten it in the program, or make the column longer"
 		}
-	case c.is(pgtype.NameOID) && len(text) > maxName, c.is(pgtype.QCharOID) && len(fmt.Sprint(parameter)) > 1:
+	case c.is(pgtype.NameOID) && len(text) > maxName, c.is(pgtype.QCharOID) && len(textOf(parameter)) > 1:
 		remedy = "shorten it in the program, or make the column text"
 	}
 	if remedy != "" {
 		return nil, c.unfit(remedy)
 	}
 	return parameter, nil
+}
+
+func textOf(parameter any) string {
+	if text, is := parameter.(string); is {
+		return text
+	}
+	return fmt.Sprint(parameter)
 }
 
 func (c columnType) unfit(remedy string) error {
@@ -188,7 +195,7 @@ func (f *values) refuseUnmapped(d *database) error {
 	return bolt.Permanent(fmt.Errorf("%v loses data when it is written as a row: %w", f.place.Type(), f.unmapped))
 }
 
-// sameTypes returns an outage if a column has another type than the values were checked for. The task then begins again.
+// sameTypes returns an outage if a column has another type than values were checked for. The task then restarts.
 func (s *core) sameTypes(ctx context.Context, q querier) error {
 	now, err := s.db.declarations(ctx, q, &s.Config)
 	if err != nil {

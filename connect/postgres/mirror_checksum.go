@@ -168,6 +168,7 @@ func (m *mirror) refuseUnheard() error {
 	if !suspects || m.board.heard.Load() || !m.rules.RefusesRisks() {
 		return nil
 	}
-	return bolt.Permanent(failure.Setting.Errorf("postgres: table %s has other values than the job's rows, and the mirror "+
-		"cannot ask for all rows, since a type wraps it: pass it to table.To as it is, and resume", m.of.Table))
+	return bolt.Permanent(failure.Setting.Errorf("postgres: table %s has other values than the job's rows, "+
+		"and the mirror cannot ask for all rows, since a type wraps it: pass it to table.To as it is, and resume",
+		m.of.Table))
 }

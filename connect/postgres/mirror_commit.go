@@ -105,7 +105,9 @@ func (m *mirror) describe(ctx context.Context) error {
 		fields = append(fields, t.layout.Fields)
 		return err
 	})
-	m.layout = layout{strings.Join(shapes, "; "), strings.Join(types, "; "), strings.Join(forms, "; "), strings.Join(fields, "")}
+	m.layout = layout{
+		strings.Join(shapes, "; "), strings.Join(types, "; "), strings.Join(forms, "; "), strings.Join(fields, ""),
+	}
 	return err
 }
 

@@ -151,7 +151,8 @@ func TestMirrorFollowsMigrations(t *testing.T) {
 				j.stop()
 			}
 			becomes("'A', v", mapped(r, func(c cell[int64]) cell[first] { return cell[first]{c.ID, first{c.V}} }))
-			becomes("'A', v, 'B', 0", mapped(r, func(c cell[int64]) cell[wider] { return cell[wider]{c.ID, wider{A: c.V}} }))
+			widen := func(c cell[int64]) cell[wider] { return cell[wider]{c.ID, wider{A: c.V}} }
+			becomes("'A', v, 'B', 0", mapped(r, widen))
 			becomes("'a', v", mapped(r, func(c cell[int64]) cell[other] { return cell[other]{c.ID, other{A: c.V}} }))
 			w.lost("")
 		})

@@ -265,7 +265,8 @@ func (r *reader) compare(ctx context.Context, before []*source) error {
 		case t.Stream:
 			return gapf("table %s was replaced, or its publication was altered, so the log may lack changes for step %q", t.Name, t.Step)
 		default:
-			const why = "its columns, the labels of its enums, its partitions, its publication or the type %v have changed"
+			const why = "its columns, the labels of its enums, its partitions, its publication " +
+				"or the type %v have changed"
 			if err := r.announceCopy(ctx, t, fmt.Sprintf(why, t.Type)); err != nil {
 				return err
 			}

@@ -45,7 +45,8 @@ func (t *source) unsentSince(was basis) string {
 	case was.Reads == now.Reads && was.Values != now.Values:
 		return "a column was replaced"
 	case !t.cameHarmlessly(was.Parts, now.Parts):
-		return "it or one of its partitions was attached, detached, truncated or rewritten, or a label of an enum renamed"
+		return "it or one of its partitions was attached, detached, truncated or rewritten, " +
+			"or a label of an enum renamed"
 	}
 	return ""
 }
