@@ -1,5 +1,5 @@
-// Package kafka reads and writes Kafka topics, each record exactly once. The manuals are
-// docs/connect/kafka.md for the connection and the source, and docs/connect/kafka-sink.md.
+// Package kafka reads and writes Kafka topics, each record exactly once. The manual is
+// docs/connect/kafka.md.
 //
 //	cluster := kafka.Config{Brokers: []string{"localhost:9092"}}
 //	orders := stream.From(t, "orders", kafka.Source(cluster, format.JSON[Order](), "orders"))
@@ -7,8 +7,7 @@
 //
 // A Config names a cluster. Source reads the values of records, and Sink writes them. Records
 // and RecordSink do so for whole records, whose values MapValues changes. KeyedRecords and
-// WithKey give keys a format. Table and Debezium read a topic as a table, and Mirror writes one; see
-// docs/connect/kafka-tables.md.
+// WithKey give keys a format. Table and Debezium read a topic as a table, and Mirror writes one.
 //
 // # How the source reads
 //

@@ -19,7 +19,7 @@ import (
 
 // Mirror keeps a copy of a table in the topic of a sink, for table.To: a record for each new or
 // changed row, and a tombstone for each deleted one, exactly once. The sink needs a key. The manual
-// is docs/connect/kafka-tables.md.
+// is docs/connect/kafka.md.
 //
 //	table.To(sums, "out", kafka.Mirror(kafka.Sink(config, format.JSON[Total](), "totals").Key(region)))
 //

@@ -57,7 +57,7 @@ var compressions = map[string]kgo.CompressionCodec{
 
 // Sink returns a sink that writes each value to a topic exactly once, for consumers that read
 // committed records. Each transaction also holds the position up to which the task has written.
-// The manual is docs/connect/kafka-sink.md.
+// The manual is docs/connect/kafka.md.
 func Sink[T any](config Config, f format.Format[T], topic string) *Producer[T] {
 	return &Producer[T]{format: f, sinkSettings: sinkSettings{
 		config: config, topic: topic, positions: defaultPositions, prefix: "askback/",

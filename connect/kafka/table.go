@@ -41,7 +41,7 @@ const (
 )
 
 // Table returns the table of a compacted topic: the last record of each key, unless that is a
-// tombstone. No step sees it before it is loaded. The manual is docs/connect/kafka-tables.md.
+// tombstone. No step sees it before it is loaded. The manual is docs/connect/kafka.md.
 //
 //	customers := kafka.Table(t, "customers", config, format.JSON[Customer](), "customers")
 //	priced := table.Enrich(orders, customers, Order.Customer, kafka.KeyOf).Left("priced")

@@ -1,12 +1,11 @@
 // Package postgres is a sink that writes tuples or values as rows of a PostgreSQL table, each
-// exactly once, through database/sql. The manual is docs/connect/postgres.md: grants, options,
-// guarantees, failures, limits and errors.
+// exactly once, through database/sql. The manual is docs/connect/postgres.md.
 //
 // Mirror keeps a copy of a table of package table, and commits only whole rounds; see mirror.go.
 // Together does so for several tables in one transaction.
 //
 // The package also has a source: Follow reads a database by logical replication, and Table makes
-// one of its tables a table of package table. Its manual is docs/connect/postgres-source.md.
+// one of its tables a table of package table.
 //
 // # The nouns
 //

@@ -16,7 +16,7 @@ import (
 	tables "github.com/askback/askback/table"
 )
 
-// A FollowConfig describes a database that is read by logical replication. The manual is docs/connect/postgres-source.md.
+// A FollowConfig describes a database that is read by logical replication. The manual is docs/connect/postgres.md.
 type FollowConfig struct {
 	// DSN returns the connection string, as a URL or as keywords. It is called for each connection, and
 	// no error shows its result. A host beyond loopback needs sslmode=verify-full or verify-ca. Required.

@@ -1,5 +1,5 @@
 // Package debezium is the format of Debezium's change events in JSON; avro.Debezium is that in Avro.
-// kafka.Debezium makes a table of them. The manual is docs/connect/kafka-tables.md.
+// kafka.Debezium makes a table of them. The manual is docs/connect/kafka.md.
 //
 // A row is a struct. A field has the column of its tag `db:"name"`, or else that which is spelled like it, as
 // user_id for UserID; `db:"-"` leaves it out. A pointer, a slice, a map or a sql.Scanner can hold NULL.

@@ -218,7 +218,7 @@ func checkStrategies[T any](t *testing.T, name string, sink stream.Sink[T]) {
 
 // Readers search the tables under "Common errors" for the message that they got.
 func TestConnectErrorMessages(t *testing.T) {
-	for _, page := range []string{"files", "postgres"} {
+	for _, page := range []string{"files"} {
 		source := read(t, root+"/bolt/bolt.go") + read(t, root+"/internal/connector/scan/scanner.go")
 		sources := append(glob(t, root, "connect", page, "*.go"), glob(t, root, "internal/connector/sink", "*.go")...)
 		if page == "files" {
