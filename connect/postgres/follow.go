@@ -33,6 +33,7 @@ type FollowConfig struct {
 	// rows that change outside of the log: by a rewrite of a column, a renamed label of an enum, or a partition that
 	// is attached, detached or truncated. And while a Table is copied again, table.Enrich joins the values of such a
 	// stream to the table as it is after the copy.
+	// With it, Enrich also joins values that were committed while their table had a bad row.
 	AcceptLoss bool
 	// Plaintext declares that rows and the password may cross the network unencrypted, or go to a server that is not verified.
 	Plaintext bool
@@ -177,6 +178,9 @@ func (s followSource) SortedBy(step string, fields []operator.RowField) {
 		}
 	}
 }
+
+// AcceptsLoss implements operator.LooseTier.
+func (s followSource) AcceptsLoss() bool { return s.db.config.AcceptLoss }
 
 // EncodesKeys implements operator.KeyEncoder.
 func (followSource) EncodesKeys() bool { return true }

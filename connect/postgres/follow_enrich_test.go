@@ -180,8 +180,16 @@ func TestValuesThatMeetALaterRoundAreToldOf(t *testing.T) {
 	w.exec("INSERT INTO buyers VALUES (1, NULL)")
 	w.rename(1, 3)
 	w.exec("DELETE FROM buyers WHERE id = 1")
-	j.says("values have met a later state of their table")
+	j.fails("would meet a later state of their table", "AcceptLoss")
+	w.config.AcceptLoss = true
+	j = w.start(out.declare)
+	j.until(func() string {
+		out.mu.Lock()
+		defer out.mu.Unlock()
+		return differs(fmt.Sprint(len(out.seen)), "4")
+	})
 	j.stop()
+	w.config.AcceptLoss = false
 	w.exec("ALTER TABLE buyers ALTER name TYPE varchar(20) USING name || ''")
 	w.start(out.declare).fails("must be copied again", "AcceptLoss")
 	w.config.AcceptLoss = true
