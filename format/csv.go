@@ -7,7 +7,7 @@ import (
 	"github.com/askback/askback/format/internal/csv"
 )
 
-// CSV is the format of structs as rows of a table. The manual is docs/connect/csv.md.
+// CSV is the format of structs as rows of a table. The manual is docs/connect/formats.md.
 //
 // The header of a file says which column belongs to which field. A column's name is the field's,
 // or that of its tag. Case, spaces, underscores and hyphens do not count, and other columns are
@@ -18,6 +18,7 @@ import (
 //		Amount   float64  `csv:"Amount (EUR)"`
 //		Discount *float64                        // nil if the cell is empty
 //		Note     string   `csv:",optional"`      // the column may be missing
+//		Returned int      `csv:",omitzero"`      // zero if the cell is empty
 //		Cache    []int    `csv:"-"`
 //	}
 //
@@ -25,11 +26,20 @@ import (
 // [16]byte, a type with the methods UnmarshalText and MarshalText, a pointer or an sql.Null type of one of these, or
 // a struct of such fields.
 //
-// A value with two readings, such as 03/04/2026 or 1.234, is an error that names the option which
-// decides it. A record has at most 512 KiB.
+// Numbers may be spelled as 1,234.5, 1.234,5, 1 234,5, 1'234.5, 1.2e3, (5) or 5-, and booleans as true, yes, on, t, y
+// or 1. Dates may be spelled as 2026-03-14, 20260314, 14.03.2026, 3/14/2026 or 14 Mar 2026, with or without a time and
+// an offset. For these types NULL, NA, N/A and \N count as empty. A cell such as ="000417" is read as 000417.
 //
-// A written file begins with a header. Text that a spreadsheet would take for a formula is written
-// behind an apostrophe, which reading takes away; see NoFormulaGuard.
+// A value with two readings, such as 03/04/2026 or 1.234, is an error that names the option which decides it. So is \N
+// in a field of text, NULL in a pointer to one, and a row whose texts stand in single quotes.
+//
+// The header is the first of 50 rows that names all required columns, and may have 512 KiB. Repeated headers are
+// skipped, and one with other columns fails the job. An unclosed quote makes its own line a bad record. A followed file
+// waits for the next quote to find that out; rotate it to go on at once.
+//
+// A written file begins with a header, and has UTF-8, line feeds and times in RFC 3339. It reads back as the same
+// values; NaN, infinity and a row of only nil strings are refused. Text that a spreadsheet would take for a formula is
+// written behind an apostrophe, which reading takes away; see NoFormulaGuard.
 func CSV[T any](options ...CSVOption) Format[T] {
 	f := new(csvFormat[T])
 	for _, o := range options {
@@ -82,9 +92,6 @@ func (d *csvDecoder[T]) Decode(ctx context.Context, record []byte, v *T) error {
 	return err
 }
 
-// WarnOfSkipped is called by a source of files after it has split some records.
-func (d *csvDecoder[T]) WarnOfSkipped(ctx context.Context) { d.core.WarnOfSkipped(ctx) }
-
 type csvEncoder[T any] struct {
 	FileEncoder
 	core  *csv.Encoder
@@ -130,13 +137,14 @@ func ShortRows() CSVOption { return CSVOption{func(o *csv.Options) { o.ShortRows
 func LongRows() CSVOption { return CSVOption{func(o *csv.Options) { o.LongRows = true }} }
 
 // Null sets the word for a missing value, such as `\N` or "-". Without quotes around it, it is nil in a
-// pointer, "" in a string, and an error in a number. An empty cell is then the empty string.
+// pointer, "" in a string, and an error in a number. An empty cell is then the empty string. With "" no word
+// is special in a field of text.
 func Null(word string) CSVOption {
 	return CSVOption{func(o *csv.Options) { o.Null, o.Settled = word, o.Settled|csv.AboutNull }}
 }
 
 // Quotes declares whether cells may stand in double quotes, as they may by default. If not, a cell is
-// the text between its separators, with its quotes, spaces and apostrophes.
+// the text between its separators, with its quotes, spaces and apostrophes. Either way, single quotes are then text.
 func Quotes(on bool) CSVOption {
 	return CSVOption{func(o *csv.Options) { o.NoQuotes, o.Settled = !on, o.Settled|csv.AboutQuotes }}
 }
@@ -144,11 +152,11 @@ func Quotes(on bool) CSVOption {
 // BackslashEscapes declares whether a backslash escapes the next character, as in the text exports of
 // MySQL and PostgreSQL. If so, cells keep their spaces and apostrophes, and Null is `\N` by default.
 func BackslashEscapes(on bool) CSVOption {
-	return CSVOption{func(o *csv.Options) { o.Escapes, o.Settled = on, o.Settled|csv.AboutEscapes }}
+	return CSVOption{func(o *csv.Options) { o.Escapes = on }}
 }
 
-// NoFormulaGuard writes text such as +4930123 or =A1 without an apostrophe before it, and takes none
-// away in reading. A spreadsheet that opens the file computes such cells.
+// NoFormulaGuard writes text such as =A1 without an apostrophe before it. In reading it takes none
+// away, and keeps ="000417" as it is. A spreadsheet that opens the file computes such cells.
 func NoFormulaGuard() CSVOption { return CSVOption{func(o *csv.Options) { o.NoGuard = true }} }
 
 // DecimalPoint declares that 1,234.5 is how numbers are written. So 1.234 is less than two.

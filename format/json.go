@@ -14,7 +14,6 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/codec"
-	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/row"
 	"github.com/askback/askback/internal/stored/rules"
 )
@@ -28,10 +27,21 @@ import (
 // time.Time or decimal.Decimal is read and written as that.
 //
 // A file is written with one value on each line. It is also read if its values take several lines
-// each, or, where T is a struct or a map, if they are the elements of one array.
+// each, or, where T is a struct or a map, if they are the elements of one array. A file whose array is cut off
+// fails the job.
 //
-// A source warns once if a record matches no field of T, if a name seems misspelled, or if encoding/json
-// alters one of its values. Sources and sinks warn of a field whose type has only unexported fields.
+// A field that a record lacks stays zero, and a name that no field has is ignored. These are bad records:
+//
+//   - one that has names, of which none is that of a field;
+//   - one that lacks a field and has a misspelling of its name, such as user-id for userId or amuont for amount;
+//   - null for a number, a bool or a time, unless the field is a pointer or its tag has omitempty or omitzero;
+//   - an array whose length is not that of the Go array;
+//   - text that is not UTF-8, in reading and in writing.
+//
+// A type with fields that JSON would lose is refused, such as an error or a struct with only unexported fields.
+//
+// Types with float32, []byte, arrays, json.Number, the tag option string or embedded pointers go through
+// encoding/json, which is several times slower. So does an interface in writing.
 func JSON[T any](options ...JSONOption) Format[T] {
 	f := &jsonFormat[T]{jsonOptions{maxBytes: 4 << 20, maxDepth: 128, jsonPaths: new(jsonPaths)}}
 	for _, set := range options {
@@ -124,13 +134,37 @@ type jsonEncoder[T any] struct {
 
 func (e *jsonEncoder[T]) Append(ctx context.Context, dst []byte, v *T) ([]byte, error) {
 	out, plain, err := e.write(dst, v)
-	if err == nil && !e.watch.Settled() {
-		e.watch.warn(ctx, v)
+	if err == nil && (!plain || !e.watch.settled) {
+		err = row.Refuse(ctx, e.watch.check(out[len(dst):], v))
 	}
-	if !plain {
-		jsonCheckWritten(ctx, out[len(dst):])
+	if err != nil {
+		return dst, err
 	}
-	return out, err
+	return out, nil
+}
+
+// A jsonWatch finds the data that the values of one type lose when they are written.
+type jsonWatch struct {
+	values  codec.JSONWatch
+	written reflect.Type // nil before the first value
+	settled bool         // the type loses nothing, and holds no interface
+}
+
+// check returns why a record lacks some data of the value at an address.
+func (w *jsonWatch) check(record []byte, v any) error {
+	t := reflect.TypeOf(v).Elem()
+	if w.written == nil {
+		w.written = row.WrittenInJSON(t)
+	}
+	if w.written != t {
+		v = jsonAs(v, w.written)
+	}
+	if lost := w.values.Lost(v, ""); lost != nil {
+		w.values = codec.JSONWatch{} // it reports each type only once
+		return bolt.Permanent(row.Lost(t, "written as JSON", lost))
+	}
+	w.settled = w.values.Settled()
+	return row.CheckWrittenJSON(record, v)
 }
 
 func (f jsonOptions) newReader(t reflect.Type) (*jsonReader, error) {
@@ -148,12 +182,12 @@ func (f jsonOptions) newReader(t reflect.Type) (*jsonReader, error) {
 		jsonFile: jsonFile{jsonOptions: f, objects: jsonObject(rows.Type) || len(f.wrappers) > 0},
 		rows:     rows,
 		twin:     rows.Type != t,
-		doubts:   newJSONDoubts(rows.Type),
-		lost:     reading.LossOf(t, "read from JSON", codec.UnreadInJSON(rows.Type, "")),
+		lost:     row.Lost(t, "read from JSON", codec.UnreadInJSON(rows.Type, "")),
 	}
 	if !rows.Misreads(nil) { // else each record must be mended
 		root := plainRoot{shape: jsonReading.plain(rows.Type)}
-		d.plain = plainReader{plainRoot: root, ofStruct: d.doubts.names != nil, strict: f.strict, maxDepth: f.maxDepth}
+		ofStruct := root.shape != nil && jsonPointee(t).Kind() == reflect.Struct && jsonObject(rows.Type)
+		d.plain = plainReader{plainRoot: root, ofStruct: ofStruct, strict: f.strict, maxDepth: f.maxDepth}
 		d.plain.strings.Blocks = true // a source only encodes its values
 	}
 	return d, nil
@@ -189,35 +223,24 @@ type jsonReader struct {
 	of      reflect.Type
 	folders []jsonFolder
 	plain   plainReader
-	doubts  jsonDoubts
-	lost    reading.Loss
-	ahead   int  // records that are split off, and not decoded
-	ended   bool // no other follows them
+	lost    error // why the type is refused
 
 	rows    *row.JSONReader
 	twin    bool // values are decoded as rows.Type, which is not their own
 	began   bool // lenient is set
-	warned  bool // of a long integer
 	lenient bool // it reads more than encoding/json; see rules.Rules.JSONIsStrict
-}
-
-// Split notes where a file ends. Only a warning depends on that.
-func (d *jsonReader) Split(text []byte, atEnd bool) (size int, record []byte, err error) {
-	if size, record, err = d.jsonFile.Split(text, atEnd); record != nil {
-		d.ahead++
-	}
-	d.ended = atEnd && size == len(text)
-	return size, record, err
 }
 
 const jsonMark = "\xef\xbb\xbf"
 
 func (d *jsonReader) decode(ctx context.Context, record []byte, v any) error {
-	if d.ahead--; d.records != nil && !d.inFile {
+	if d.records != nil && !d.inFile {
 		return bolt.Permanent(errors.New("format.JSONRecords reads only files: decode a message into a struct with a slice, and divide that with stream.FlatMap"))
 	}
 	if !d.began {
-		d.begin(ctx)
+		if err := d.begin(ctx); err != nil {
+			return err
+		}
 	}
 	if d.twin {
 		v = jsonAs(v, d.rows.Type)
@@ -232,7 +255,7 @@ func (d *jsonReader) decode(ctx context.Context, record []byte, v any) error {
 			return err
 		}
 	}
-	if len(d.wrappers) == 0 && d.readPlain(ctx, record, v) {
+	if len(d.wrappers) == 0 && d.plain.read(record, reflect.ValueOf(v)) {
 		return nil
 	}
 	text := record
@@ -260,7 +283,7 @@ func (d *jsonReader) decode(ctx context.Context, record []byte, v any) error {
 				return fmt.Errorf("field %s: %w", strings.Join(d.wrappers, "."), err)
 			}
 		}
-		if d.readPlain(ctx, text, v) {
+		if d.plain.read(text, reflect.ValueOf(v)) {
 			return nil
 		}
 	}
@@ -271,40 +294,45 @@ func (d *jsonReader) decode(ctx context.Context, record []byte, v any) error {
 	if err != nil && d.lenient {
 		text, err = d.again(text, v, err)
 	}
-	if err == nil && d.lenient && d.rows.HasAny && jsonRounds(text, reflect.ValueOf(v).Elem()) {
-		err = d.exactly(ctx, text, reflect.ValueOf(v).Elem())
+	into := reflect.ValueOf(v).Elem()
+	if err == nil && d.lenient && d.rows.HasAny && row.Rounds(text, into) {
+		into.SetZero()
+		err = row.UnmarshalExactly(text, into, false)
 	}
 	if err == nil {
-		d.doubts.check(ctx, text, reflect.ValueOf(v).Elem(), d.ended && d.ahead == 0)
-		return nil
+		return d.check(ctx, text, into)
 	}
-	reflect.ValueOf(v).Elem().SetZero()
+	into.SetZero()
 	return jsonExplain(text, skipped, err, func(part []byte) error {
 		return d.standard(part, reflect.New(reflect.TypeOf(v).Elem()).Interface())
 	})
 }
 
 // begin precedes the first record.
-func (d *jsonReader) begin(ctx context.Context) {
-	d.lost.Tell(ctx)
+func (d *jsonReader) begin(ctx context.Context) error {
+	if err := row.Refuse(ctx, d.lost); err != nil {
+		return bolt.Permanent(err)
+	}
 	d.began = true
 	d.lenient = !rules.FromContext(ctx).JSONIsStrict()
 	d.plain.lenient = d.lenient
-	if d.lenient {
-		d.doubts.anys = false // see exactly
-	} else {
-		d.doubts.aliases = nil
-	}
+	return nil
 }
 
-// readPlain reports whether the plain reader has decoded a text.
-func (d *jsonReader) readPlain(ctx context.Context, text []byte, v any) bool {
-	into := reflect.ValueOf(v)
-	if !d.plain.read(text, into) {
-		return false
+// check refuses a text that encoding/json has decoded into a value, if the value does not keep it.
+func (d *jsonReader) check(ctx context.Context, text []byte, into reflect.Value) error {
+	err := row.Refuse(ctx, d.rows.CheckRecord(text))
+	if errors.Is(err, row.ErrNoField) {
+		if d.folders != nil && len(d.folders) == len(row.JSONMembers(d.of)) { // the folders fill each field
+			return nil
+		}
+		err = fmt.Errorf("%w: correct the json tags, or name the field that holds the records with "+
+			"format.JSONRecords (an array) or format.JSONUnwrap (one value)", err)
 	}
-	d.doubts.checkPlain(ctx, text, into.Elem(), d.ended && d.ahead == 0)
-	return true
+	if err != nil {
+		into.SetZero()
+	}
+	return err
 }
 
 // again decodes a text that was refused with an error, if it can be mended. It returns the text that counts.
@@ -315,18 +343,6 @@ func (d *jsonReader) again(text []byte, v any, refusal error) ([]byte, error) {
 	}
 	reflect.ValueOf(v).Elem().SetZero()
 	return mended, d.standard(mended, v)
-}
-
-// exactly decodes a text again whose long integers were rounded. It warns, since the program may expect only float64.
-func (d *jsonReader) exactly(ctx context.Context, text []byte, v reflect.Value) error {
-	if !d.warned {
-		d.warned = true
-		reading.WarnOnce(ctx, "a JSON integer above 2^53 is read into an any", fmt.Errorf(
-			"it is a json.Number in %v, where smaller numbers are float64: if the program expects that type, "+
-				"read it into a field of type int64 or json.Number", v.Type()))
-	}
-	v.SetZero()
-	return row.UnmarshalExactly(text, v, false)
 }
 
 // jsonAs returns a pointer as one to a type with the same memory.

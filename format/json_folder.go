@@ -28,8 +28,11 @@ func (d *jsonReader) decodeInFolders(ctx context.Context, record []byte, v any) 
 	}
 	into := reflect.ValueOf(v).Elem()
 	for _, c := range d.folders {
-		if c.IsZeroIn(into) && !jsonHasKey(record, c.key, d.wrappers) {
-			c.Set(ctx, into)
+		if !c.IsZeroIn(into) || jsonHasKey(record, c.key, d.wrappers) {
+			continue
+		}
+		if err := c.Set(ctx, into); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -147,7 +147,7 @@ var jsonSeeds = []string{
 	`{"\u`, `,{}`, `:{}`, `{}]`, "\xef\xbb\xbf{}", "", " null ",
 }
 
-// JSON reads and writes what encoding/json does, and refuses what that refuses.
+// JSON reads and writes what encoding/json does, and refuses what that refuses or would not keep.
 func FuzzJSON(f *testing.F) {
 	for _, seed := range jsonSeeds {
 		f.Add([]byte(seed), byte(0))
@@ -273,10 +273,11 @@ func jsonCompare[T any](t testing.TB, plain bool) func(*testing.T, []byte) {
 				standard.DisallowUnknownFields()
 			}
 			good := valid && standard.Decode(&want) == nil
-			if good && lax.core.rows.HasAny && jsonRounds(text, reflect.ValueOf(&want).Elem()) {
+			if good && lax.core.rows.HasAny && row.Rounds(text, reflect.ValueOf(&want).Elem()) {
 				want = *new(T)
 				good = row.UnmarshalExactly(mended, reflect.ValueOf(&want).Elem(), false) == nil
 			}
+			good = good && lax.core.rows.CheckRecord(mended) == nil
 			scratch := bytes.Clone(record)
 			d.core.plain.debt = 0 // so that it tries each
 			err := d.Decode(ctx, scratch, &got)
@@ -291,6 +292,9 @@ func jsonCompare[T any](t testing.TB, plain bool) func(*testing.T, []byte) {
 			out := json.NewEncoder(&buf)
 			out.SetEscapeHTML(false)
 			failed := out.Encode(&want)
+			if failed == nil {
+				failed = row.CheckWrittenJSON(buf.Bytes(), &want)
+			}
 			writer.plain.debt = 0
 			written, err := encoder.Append(ctx, []byte("x"), &want)
 			if (err == nil) != (failed == nil) || err == nil && string(written)+"\n" != "x"+buf.String() {

@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/testkit/nightly"
 )
 
@@ -118,72 +117,6 @@ func TestJSONUnwrap(t *testing.T) {
 		var v jsonCart
 		if err := d.Decode(t.Context(), []byte(record), &v); !strings.HasPrefix(fmt.Sprint(err), want) && (err != nil || fmt.Sprint(v.ID) != want) {
 			t.Errorf("%s: %v, %v; want %s", record, v.ID, err, want)
-		}
-	}
-}
-
-type jsonWarned struct {
-	reading.Task
-	texts []string
-}
-
-func (w *jsonWarned) Warn(what string, cause error) {
-	w.texts = append(w.texts, fmt.Sprint(what, ": ", cause))
-}
-
-// jsonWarnings returns what a task tells that reads the records in each of two files.
-func jsonWarnings[T any](t *testing.T, records ...string) []string {
-	task := new(jsonWarned)
-	ctx := reading.WithTask(t.Context(), task)
-	for range 2 {
-		d := jsonDecoderOf[T](t)
-		for _, record := range records {
-			if err := d.Decode(ctx, []byte(record), new(T)); err != nil {
-				t.Fatal(err)
-			}
-		}
-	}
-	return task.texts
-}
-
-func TestJSONWarnings(t *testing.T) {
-	type loose struct {
-		*JSONBase
-		UserID int64
-		Text   string
-		More   []map[string]any
-	}
-	const good = `{"a":1}`
-	for i, c := range []struct {
-		got  []string
-		want string
-	}{
-		{jsonWarnings[loose](t, good, good, `{"Records":[{"a":1}]}`, `{"x":1}`), `it has ["Records"], and the type has ["A" "D" "UserID" "Text" "More"]`},
-		{jsonWarnings[*loose](t, good, good, ` {"schema":{},"payload":{"a":1}}`), "format.JSONUnwrap"},
-		{jsonWarnings[loose](t, `{"a":1,"user-id":2}`), "`json:\"user-id\"`"},
-		{jsonWarnings[loose](t, `{"more":[{"n":-9007199254740993}]}`), "2^53"},
-		{jsonWarnings[any](t, `9007199254740993`), "2^53"},
-		{jsonWarnings[loose](t, "{\"text\":\"Caf\xe9\"}"), "U+FFFD"},
-		{jsonWarnings[string](t, `"\ud83d"`), "U+FFFD"},
-		{jsonWarnings[string](t, `"\uD83Dx\uDE00"`), "U+FFFD"},
-		{jsonWarnings[string](t, `"\ude00"`), "U+FFFD"},
-		{jsonWarnings[loose](t, `{}`, `{"x":1,"TEXT":""}`, `{"\u0074ext":null}`, `{"userid":1,"user_id":2}`, `{"text":"\\ud83d\ud83d\uDE00\ud7ff"}`,
-			`{"userid":9007199254740993,"more":[{"n":9007199254740991,"x":0.12345678901234567}]}`), ""},
-		{jsonWarnings[map[string]int](t, `{"x":0}`), ""},
-		{jsonWarnings[struct{}](t, good), ""},
-	} {
-		if len(c.got) != min(len(c.want), 1) || !strings.Contains(strings.Join(c.got, ""), c.want) {
-			t.Errorf("case %d: %q, want %q", i, c.got, c.want)
-		}
-	}
-}
-
-func TestJSONWarnsOfWrittenBytes(t *testing.T) {
-	e, _ := JSON[string]().NewEncoder()
-	for text, want := range map[string]int{"Caf\xe9": 1, "Café \ufffd \\ufffd": 0} {
-		task := new(jsonWarned)
-		if _, err := e.Append(reading.WithTask(t.Context(), task), nil, &text); err != nil || len(task.texts) != want {
-			t.Errorf("%q: %q, %v", text, task.texts, err)
 		}
 	}
 }

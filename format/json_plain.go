@@ -26,6 +26,9 @@ type plainShape struct {
 	fields []plainField
 	// Aliases has that of each field, or "". It is nil if none has one.
 	aliases []string
+	// Spellings has that of each field, for reading.
+	spellings []row.Spelling
+	notNull   bool
 
 	// The day of the last time in UTC.
 	day      [len("2006-01-02T")]byte // zero: there was none
@@ -67,7 +70,7 @@ func (w jsonWay) shape(t reflect.Type, known map[reflect.Type]*plainShape) *plai
 	if s := known[t]; s != nil {
 		return s
 	}
-	s := &plainShape{kind: t.Kind(), typ: t, size: t.Size()}
+	s := &plainShape{kind: t.Kind(), typ: t, size: t.Size(), notNull: row.RefusesJSONNull(t)}
 	if t != reflect.TypeOf(time.Time{}) { // each field has its own last day
 		known[t] = s
 	}
@@ -134,6 +137,14 @@ func (w jsonWay) addFields(s *plainShape, t reflect.Type, known map[reflect.Type
 		of := w.shape(m.Type, known)
 		if of == nil || m.Anonymous {
 			return false
+		}
+		if of.notNull && row.Omits(m.Tag.Get("json")) {
+			own := *of
+			own.notNull = false
+			of = &own
+		}
+		if w == jsonReading {
+			s.spellings = append(s.spellings, row.SpellingInJSON(m))
 		}
 		field := plainField{plainShape: of, head: `"` + m.Key + `":`, offset: m.Offset}
 		field.omitEmpty = strings.Contains(options, "omitempty")

@@ -68,6 +68,8 @@ func (d *plainReader) value(i int, s *plainShape, p unsafe.Pointer) int {
 	switch {
 	case c == '"' && s != nil && s.kind == reflect.String:
 		return d.string(i, (*string)(p))
+	case c == 'n' && s != nil && s.notNull:
+		return 0
 	case s != nil && s.kind == plainMethod: // it gets null too
 		return d.byMethod(i, s, p)
 	case c == 'n' && d.has(i, "null"):
@@ -134,7 +136,8 @@ func (d *plainReader) object(i int, s *plainShape, p unsafe.Pointer) int {
 	if c == '}' {
 		return i + 1
 	}
-	for k, seen := 0, uint64(0); c == '"'; k++ {
+	var seen, misspelt uint64 // sets of fields
+	for k := 0; c == '"'; k++ {
 		if k < len(fields) && fields[k].begins(text, i) { // they mostly come in their order
 			i += len(fields[k].head)
 		} else {
@@ -145,6 +148,9 @@ func (d *plainReader) object(i int, s *plainShape, p unsafe.Pointer) int {
 			i, k = i+1, plainIndex(fields, unsafe.String(unsafe.SliceData(name), len(name)))
 			if k < 0 && s != nil && s.aliases != nil && d.lenient && len(name) > 0 {
 				k = slices.Index(s.aliases, unsafe.String(unsafe.SliceData(name), len(name)))
+			}
+			if k < 0 && s != nil {
+				misspelt |= s.misspeltAs(name, seen)
 			}
 		}
 		switch {
@@ -165,7 +171,7 @@ func (d *plainReader) object(i int, s *plainShape, p unsafe.Pointer) int {
 		} else if i+1 < len(text) && text[i] == ',' && text[i+1] == '"' {
 			c, i = '"', i+1
 			continue
-		} else if c, i = d.next(i); c == '}' {
+		} else if c, i = d.next(i); c == '}' && misspelt&^seen == 0 {
 			return i + 1
 		} else if c != ',' {
 			return 0
@@ -173,6 +179,20 @@ func (d *plainReader) object(i int, s *plainShape, p unsafe.Pointer) int {
 		c, i = d.next(i + 1)
 	}
 	return 0
+}
+
+// misspeltAs returns the set of fields that a name misspells, without those that were seen.
+func (s *plainShape) misspeltAs(name []byte, seen uint64) (fields uint64) {
+	if seen+1 == 1<<len(s.fields) {
+		return 0
+	}
+	letters := row.LettersOf(name)
+	for k := range s.spellings {
+		if seen&(1<<k) == 0 && s.spellings[k].Misspelt(name, letters) {
+			fields |= 1 << k
+		}
+	}
+	return fields
 }
 
 // plainIndex returns the index of the field of a name, or -1. No two differ only in case.

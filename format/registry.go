@@ -4,6 +4,9 @@ package format
 //
 // The functions for secrets are called for each request, from any goroutine, so a rotated secret needs
 // no restart. See askback.Secret.
+//
+// Each process fetches a schema once, and caches up to 1,000. An answer may have 8 MiB and take 10 s, and redirects are
+// not followed. A Kafka source also takes the id from the headers __value_schema_id and __key_schema_id.
 type Registry struct {
 	// URL is the registry's address, such as https://registry.example.com:8081. Beyond loopback it must
 	// be https, unless Plaintext is set.
@@ -27,19 +30,14 @@ type Registry struct {
 	// the topology fails, since Drop would discard all records of that schema, unless the registry shows
 	// that the topic has several types.
 	RejectUnreadable bool
-	// IgnoreRules names rules of a schema's ruleSet that need not be applied. Askback applies none, warns
-	// of a condition, and fails at a rule that should change a value. A sink never ignores one that encrypts.
+	// IgnoreRules names rules of a schema's ruleSet that the job can do without. Askback applies none, and fails at any
+	// other that is enabled: a transform, a condition or a migration. A sink never ignores one that encrypts. It looks
+	// for new rules once a minute.
 	IgnoreRules []string
-	// A value whose whole Avro schema is "bytes" is read and written without its length, as Confluent's
-	// clients do. Other writers put the length in front, so a record that begins with the length of its
-	// rest is ambiguous, and a source fails at it unless one of these is set.
-	//
-	// BareBytes declares that no record has a length. BytesHaveLength declares that every record has one,
-	// and makes a sink write it.
-	BareBytes, BytesHaveLength bool
 
 	// Subject is where a sink finds its schema. Confluent's clients use "TOPIC-value" and "TOPIC-key" by
 	// default. A source needs it only for its context, as in ":.eu:orders-value"; ":.:" is the default one.
+	// A source that names no context fails at an id that stands for different schemas in different contexts.
 	Subject string
 	// Register lets a sink add its Avro schema to the subject. By default it must be there already.
 	Register bool

@@ -3,7 +3,10 @@
 package files
 
 import (
+	"bytes"
+	"compress/gzip"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -14,6 +17,7 @@ import (
 	"time"
 
 	"github.com/askback/askback"
+	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/faults"
 	"github.com/askback/askback/format"
 	"github.com/askback/askback/internal/testkit/must"
@@ -112,6 +116,33 @@ func TestFailureNamesTheFlag(t *testing.T) {
 	}
 	if got, err := runRead(t, Read(format.Text(), path).MaxRecord(2<<20), askback.WithMaxRecord(10)); len(got) != 1 {
 		t.Errorf("with a limit of its own: %v", err)
+	}
+}
+
+// The archive is damaged far behind the limit, so only a source that reads on finds that.
+func TestLongLineIsNotReadToItsEnd(t *testing.T) {
+	var member bytes.Buffer
+	w := gzip.NewWriter(&member)
+	must.Get(w.Write([]byte(mebibyte)))
+	must.Do(t, w.Close())
+	dir, long := t.TempDir(), strings.Repeat(member.String(), 160)
+	_, err := runRead(t, Read(format.Text(), put(t, dir, "in.gz", long+member.String()[:100])))
+	if !errors.Is(err, ErrLongLine) {
+		t.Fatalf("got %.300v", err)
+	}
+
+	member.Reset()
+	w.Reset(&member)
+	must.Get(w.Write([]byte("\nnext\n")))
+	must.Do(t, w.Close())
+	source, kept := Read(format.Text(), put(t, dir, "in.gz", long+member.String())), askback.WithDir(t.TempDir())
+	_, err = runRead(t, source, kept)
+	bad, is := errors.AsType[*bolt.TupleError](err)
+	if !is {
+		t.Fatalf("got %.300v", err)
+	}
+	if got, err := runRead(t, source, kept, askback.WithSkip(bad.Skip)); !slices.Equal(got, []string{"next"}) {
+		t.Errorf("behind the skipped line: %.20q, %.300v", got, err)
 	}
 }
 

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -201,21 +200,16 @@ func TestParquetErrorsNameTheirPlace(t *testing.T) {
 	}
 }
 
-func TestParquetSinkRejectsAValueAndWarnsOfNanoseconds(t *testing.T) {
+func TestParquetSinkRejectsAValue(t *testing.T) {
 	type visit struct {
 		Path string
 		At   time.Time
 	}
 	top, out, at := stream.New("visits"), filepath.Join(t.TempDir(), "out.parquet"), time.Unix(1, 1)
 	stream.To(stream.From(top, "in", stream.Slice(visit{"a", at}, visit{"\xff", at}, visit{"b", at})), "out", files.Write(parquet.Format[visit](), out, files.Single())).Drop()
-	var warnings atomic.Int64
-	must.Get(askback.Run(t.Context(), top, askback.OnEvent(func(e askback.Event) {
-		if strings.Contains(e.String(), "the time At is cut to microseconds") {
-			warnings.Add(1)
-		}
-	})))
-	if got := parquetRows[struct{ Path string }](t, out); fmt.Sprint(got) != "[{a} {b}]" || warnings.Load() != 1 {
-		t.Errorf("%v, and %d warnings", got, warnings.Load())
+	must.Get(askback.Run(t.Context(), top))
+	if got := parquetRows[struct{ Path string }](t, out); fmt.Sprint(got) != "[{a} {b}]" {
+		t.Error(got)
 	}
 }
 

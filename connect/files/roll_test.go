@@ -206,57 +206,45 @@ func TestSecondRunBlamesNoValue(t *testing.T) {
 	}
 }
 
-func TestShiftedFieldsAreReportedOnce(t *testing.T) {
-	type pair struct{ A, B string }
-	warnings := func(t *testing.T, want int, add func(top *stream.Topology, path string)) {
-		top, dir := stream.New("tabs"), t.TempDir()
-		add(top, filepath.Join(dir, "out"))
-		var got atomic.Int64
-		must.Get(askback.Run(t.Context(), top, askback.OnEvent(func(e askback.Event) {
-			if strings.Contains(e.String(), "a tab or a line break") {
-				got.Add(1)
-			}
-		})))
-		if int(got.Load()) != want {
-			t.Errorf("%d warnings, want %d", got.Load(), want)
-		}
-	}
-	for text, want := range map[string]int{"a b": 0, "a\tb": 1, "a\nb": 1, "a\rb": 1} {
-		t.Run(text, func(t *testing.T) {
-			t.Parallel()
-			warnings(t, want, func(top *stream.Topology, path string) {
-				stream.To(stream.From(top, "in", stream.Slice(slices.Repeat([]pair{{"x", text}}, 9)...)).Rebalance(), "out", files.Sink[pair](path)).Parallel(3)
-			})
-		})
-	}
-	warnings(t, 0, func(top *stream.Topology, path string) {
-		stream.To(stream.From(top, "in", stream.Slice("a line\tof the user's")), "out", files.Sink[string](path))
-		stream.To(stream.From(top, "pairs", stream.Slice(pair{"\t", "\n"})), "json", files.Sink[pair](path+"-json", files.JSON()))
-	})
+// linesOf returns what the default format makes of a value.
+func linesOf[T any](t *testing.T, v T, options ...files.Option) (string, error) {
+	top, path := stream.New("tabs"), filepath.Join(t.TempDir(), "out")
+	stream.To(stream.From(top, "in", stream.Slice(v)), "out", files.Sink[T](path, append(options, files.Single())...))
+	_, err := askback.Run(t.Context(), top)
+	lines, _ := os.ReadFile(path)
+	return string(lines), err
 }
 
-func TestJSONWarnsOfLostFields(t *testing.T) {
+func TestDefaultFormatKeepsValuesApart(t *testing.T) {
+	type pair struct{ A, B string }
+	if got := must.Get(linesOf(t, pair{`C:\n`, "a\tb\r\nc"})); got != `C:\\n`+"\t"+`a\tb\r\nc`+"\n" {
+		t.Errorf("the fields are written as %q", got)
+	}
+	const line = "a line\tof the user's \\"
+	if got := must.Get(linesOf(t, line)); got != line+"\n" {
+		t.Errorf("a lone value is written as %q", got)
+	}
+	_, err := linesOf(t, "a\nb")
+	says(t, err, "line break")
+	_, err = linesOf(t, pair{A: "\xff"}, files.JSON())
+	says(t, err, "field A", "UTF-8")
+}
+
+func TestJSONRefusesLostFields(t *testing.T) {
 	type row struct {
 		Lost struct {
 			at time.Time `askback:"-"`
 		}
 		Kept time.Time
 	}
-	for name, sink := range map[string]stream.Sink[row]{
-		"files.JSON":  files.Sink[row](filepath.Join(t.TempDir(), "out"), files.JSON()),
-		"format.JSON": files.Write(format.JSON[row](), filepath.Join(t.TempDir(), "out")),
+	for _, sink := range []stream.Sink[row]{
+		files.Sink[row](filepath.Join(t.TempDir(), "out"), files.JSON()),
+		files.Write(format.JSON[row](), filepath.Join(t.TempDir(), "out")),
 	} {
 		top := stream.New("lossy")
 		stream.To(stream.From(top, "in", stream.Slice(row{}, row{})), "out", sink).Parallel(1)
-		var warnings atomic.Int32
-		must.Get(askback.Run(t.Context(), top, askback.OnEvent(func(e askback.Event) {
-			if strings.Contains(e.String(), "field Lost ") && !strings.Contains(e.String(), "Kept") {
-				warnings.Add(1)
-			}
-		})))
-		if warnings.Load() != 1 {
-			t.Errorf("%s: %d warnings, want 1", name, warnings.Load())
-		}
+		_, err := askback.Run(t.Context(), top)
+		says(t, err, "field Lost ", "!field Kept")
 	}
 }
 

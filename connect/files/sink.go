@@ -52,12 +52,15 @@ func Format[V any](f func(dst []byte, v V) []byte) Option { return option(filesi
 //
 //	stream.To(totals, "out", files.Sink[Total]("out/words"))
 //
-// The default line has the exported fields of the struct T, in their order and with tabs between them, those of embedded
-// structs among them; a T that is no struct is a line by itself. A []byte and a string are written as they are and
-// nothing is escaped in them, a time is in RFC 3339 with nanoseconds, in UTC, and a type with a method AppendText or
-// MarshalText is written by that, also behind a pointer; nil is nothing. A struct that has these methods only from an embedded
-// field, such as a time, is written field by field. Other fields have no such form, and the topology is rejected with an error
-// that names the field; see JSON and Format. The sink warns, once, of a tab or a line break that shifts fields or lines.
+// The default line has the exported fields of the struct T, in their order and with tabs between them, those of
+// embedded structs among them. A backslash, a tab, a line feed and a carriage return in a field are escaped as \\, \t,
+// \n and \r, as by PostgreSQL's COPY. A T that is no struct is a line by itself: nothing is escaped in it, and a value
+// with a line feed is refused.
+//
+// A time is in RFC 3339 with nanoseconds, in UTC, and a type with a method AppendText or MarshalText is written by
+// that, also behind a pointer; nil is nothing. A struct that has these methods only from an embedded field, such as a
+// time, is written field by field. Other fields have no such form, and the topology is rejected with an error that
+// names the field; see JSON and Format.
 //
 // The output is a sequence of parts, path.00000001, path.00000002 … Each appears complete, when the snapshot that
 // covers it is durable, and never changes again. With several tasks the alias stands before the number
@@ -81,7 +84,8 @@ func Sink[T any](path string, opts ...Option) stream.Sink[T] {
 //
 //	b.Bolt("out", files.Bolt("out/words")).Shuffle("count")
 //
-// Lists and maps among the values are written as JSON, and nil as nothing.
+// Lists and maps among the values are written as JSON, and nil as nothing. Values are escaped as by Sink, unless
+// the tuple has only one.
 func Bolt(path string, opts ...Option) func() bolt.Bolt {
 	o := optionsOf(opts)
 	return func() bolt.Bolt { return rowWriter{filesink.OfRows(path, o)} }

@@ -1,13 +1,12 @@
 package files_test
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"log/slog"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/askback/askback"
 	"github.com/askback/askback/connect/files"
@@ -22,23 +21,24 @@ func TestUnitChangesAcrossRestarts(t *testing.T) {
 		Time int64 `avro:"time"`
 	}
 	in, dir := t.TempDir(), t.TempDir()
-	for i, run := range []struct {
-		unit  string
-		tasks int
-		warns bool
-	}{
-		{"millis", 1, false}, {"millis", 1, false}, {"micros", 1, true}, {"micros", 1, false}, {"millis", 2, true},
-	} {
-		drop(t, in, fmt.Sprint(i, ".avro"), strings.Replace(string(avroFile(t, 1)), "millis", run.unit, 1))
-		drain, top := make(chan struct{}), stream.New("units")
-		read := sync.OnceFunc(func() { close(drain) })
-		orders := stream.From(top, "in", files.Watch(avro.Container[order](""), in).Settle(0)).Parallel(run.tasks)
-		stream.ForEach(orders, "out", func(context.Context, order) error { read(); return nil })
-		var log bytes.Buffer
-		logger := askback.WithLogger(slog.New(slog.NewTextHandler(&log, nil)))
-		must.Get(askback.Run(t.Context(), top, askback.WithDir(dir), askback.WithDrain(drain, 0), logger))
-		if strings.Contains(log.String(), "field time gets bare values") != run.warns {
-			t.Errorf("run %d has logged %q", i, &log)
+	for i, unit := range []string{"millis", "millis", "micros"} {
+		drop(t, in, fmt.Sprint(i, ".avro"), strings.Replace(string(avroFile(t, 1)), "millis", unit, 1))
+		err := readOneFile[order](t, in, dir, 1+i/2)
+		if changed := unit == "micros"; changed != strings.Contains(fmt.Sprint(err), "field time gets bare values") {
+			t.Fatalf("run %d: %v", i, err)
 		}
 	}
+	type converted struct {
+		Time time.Time `avro:"time"`
+	}
+	must.Do(t, readOneFile[converted](t, in, dir, 2))
+}
+
+func readOneFile[T any](t *testing.T, in, dir string, tasks int) error {
+	drain, top := make(chan struct{}), stream.New("units")
+	read := sync.OnceFunc(func() { close(drain) })
+	orders := stream.From(top, "in", files.Watch(avro.Container[T](""), in).Settle(0)).Parallel(tasks)
+	stream.ForEach(orders, "out", func(context.Context, T) error { read(); return nil })
+	_, err := askback.Run(t.Context(), top, askback.WithDir(dir), askback.WithDrain(drain, 0))
+	return err
 }

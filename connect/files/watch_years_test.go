@@ -137,8 +137,8 @@ func TestFolderColumns(t *testing.T) {
 	type sale struct {
 		ID      int
 		Country *string
-		Day     time.Time `json:"dt" csv:"dt"`
-		Hour    int
+		Day     time.Time `json:"dt" csv:"dt,omitzero"`
+		Hour    int       `json:",omitzero" csv:",omitzero"`
 	}
 	for _, c := range []struct {
 		format     format.Format[sale]
@@ -148,10 +148,10 @@ func TestFolderColumns(t *testing.T) {
 		{format.JSON[sale](), "country=DE/dt=2026-03-04/hour=15/a", `{"id":1,"x":{"hour":2}}`, "1 DE 2026-03-04 15"},
 		{format.JSON[sale](), "country=DE/dt=2026-03-04/hour=15/a", `{"id":1,"country":null,"HOUR" :0}`,
 			"1 nil 2026-03-04 0"},
-		{format.JSON[sale](), "country=__HIVE_DEFAULT_PARTITION__/hour=noon/a", `{"id":1}`, "1 nil 0001-01-01 0"},
+		{format.JSON[sale](), "country=__HIVE_DEFAULT_PARTITION__/hour=NULL/a", `{"id":1}`, "1 nil 0001-01-01 0"},
 		{format.CSV[sale](), "country=a%3Db/dt=2026-03-04/hour=15/a", "id\n1\n", "1 a=b 2026-03-04 15"},
 		{format.CSV[sale](), "country=DE/dt=2026-03-04/hour=15/a", "id,hour\n1,0\n", "1 DE 2026-03-04 0"},
-		{format.CSV[sale](), "country=NULL/dt=NULL/hour=NULL/a", "id\n1\n", "1 NULL 0001-01-01 0"},
+		{format.CSV[sale](), "country=DE/dt=NULL/hour=NULL/a", "id\n1\n", "1 DE 0001-01-01 0"},
 		// As DuckDB, polars and pyarrow write an empty text, and a time with a zone.
 		{format.CSV[sale](), "country=/dt=2026-03-04%2004%3A30%3A00%2B00/a", "id,hour\n1,0\n", "1  2026-03-04 0"},
 		{format.CSV[sale](), "country=DE/dt=2026-03-04%2010%3A00%3A00.000000+05%3A30/a", "id,hour\n1,0\n",

@@ -47,7 +47,7 @@ func orNull[V any](v *V, show func(V) string) string {
 }
 
 type typedRow struct {
-	ID      string
+	ID      string  `debezium:"default"`
 	Price   *string `debezium:"Decimal=2"`
 	Ratio   *string
 	Day     *time.Time `debezium:"Date"`
@@ -66,16 +66,21 @@ func (r typedRow) String() string {
 		orNull(r.Photo, hex.EncodeToString)}, "|")
 }
 
-type plainRow struct{ ID, Cents int }
+type plainRow struct {
+	ID    int `debezium:"default"`
+	Cents int
+}
 
 func (r plainRow) String() string { return fmt.Sprint(r.ID, "|", r.Cents) }
 
-type centsRow struct{ Cents int }
+type centsRow struct {
+	Cents int `debezium:"default"`
+}
 
 func (r centsRow) String() string { return fmt.Sprint(r.Cents) }
 
 type feeRow struct {
-	ID  int
+	ID  int `debezium:"default"`
 	Fee int `debezium:"optional"`
 }
 
@@ -83,7 +88,7 @@ func (r feeRow) String() string { return fmt.Sprint(r.ID, "|", r.Fee) }
 
 type largeRow struct {
 	ID, Cents int
-	Notes     string
+	Notes     string `debezium:"default,String"`
 }
 
 func (r largeRow) String() string {

@@ -71,8 +71,8 @@ func changesIn[T any](r *recording, form string) format.Format[debezium.Change[T
 }
 
 type item struct {
-	ID      int32
-	Title   string  `db:"name"`
+	ID      int32   `debezium:"default"`
+	Title   string  `db:"name" debezium:"String"`
 	Price   *string `debezium:"Decimal=2"`
 	Weight  *float64
 	Sold    sql.NullBool
@@ -87,10 +87,10 @@ type item struct {
 }
 
 type Large struct {
-	Notes        *string
-	Photo        []byte `debezium:"Bytes"`
-	Sizes        []int32
-	Words, Codes []string
+	Notes        *string  `debezium:"String"`
+	Photo        []byte   `debezium:"Bytes"`
+	Sizes        []int32  `debezium:"short"`
+	Words, Codes []string `debezium:"String"`
 }
 
 func TestDebezium(t *testing.T) {
@@ -128,8 +128,8 @@ func TestDebezium(t *testing.T) {
 		}).was(strings.Join(rows, " "))
 
 		type cart struct {
-			ID    int
-			Notes string
+			ID    int    `debezium:"default"`
+			Notes string `debezium:"String"`
 		}
 		carts := func(partitions int, events func([]*kgo.Record) []*kgo.Record) watched {
 			topic := b.Topic(partitions)
@@ -151,7 +151,7 @@ func TestDebeziumMissesLargeValue(t *testing.T) {
 	b := kafkatest.Fake(t, kafkatest.Options{})
 	topic := b.Topic(1, compact)
 	put := func(id int, notes string) {
-		putRows(b, topic, 0, fmt.Sprintf(`{"id":%d}={"op":"u","after":{"notes":%q}}`, id, notes))
+		putRows(b, topic, 0, fmt.Sprintf(`{"id":%d}=`, id)+described(`{"op":"u","after":{"notes":%q}}`, notes))
 	}
 	type cart struct{ Notes string }
 	carts := func(top *stream.Topology) table.Table[string] {
@@ -215,10 +215,26 @@ func TestDebeziumNeverGuesses(t *testing.T) {
 			}
 		}
 	}
-	check(decodeItem[struct{ Changed time.Time }](t, r, "bare", 0))("schemas.enable=true")
-	check(decodeItem[struct{ Opens time.Duration }](t, r, "bare", 0))("schemas.enable=true")
-	check(decodeItem[struct{ Price float64 }](t, r, "bare", 0))("Decimal=SCALE")
-	check(decodeItem[struct{ Photo []byte }](t, r, "bare", 0))("Bytes")
+	type KeepsNulls struct {
+		ID int `debezium:"default"`
+	}
+	check(decodeItem[struct{ ID int }](t, r, "bare", 0))("replace.null.with.default=false")
+	check(decodeItem[struct {
+		KeepsNulls
+		Changed time.Time
+	}](t, r, "bare", 0))("MicroTimestamp")
+	check(decodeItem[struct {
+		KeepsNulls
+		Opens time.Duration
+	}](t, r, "bare", 0))("MicroTime")
+	check(decodeItem[struct {
+		KeepsNulls
+		Price float64
+	}](t, r, "bare", 0))("Decimal=SCALE")
+	check(decodeItem[struct {
+		KeepsNulls
+		Photo []byte
+	}](t, r, "bare", 0))("Bytes")
 	for _, form := range []string{"json", "avro"} {
 		check(decodeItem[struct{ Color *string }](t, r, form, 1))("replace.null.with.default=false")
 		check(decodeItem[struct {

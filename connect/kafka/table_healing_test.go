@@ -47,7 +47,14 @@ func changeRows[T any](b *kafkatest.Broker, topic string,
 
 // putUpdate writes the update of the row with an id. Columns are the others, in JSON.
 func putUpdate(b *kafkatest.Broker, topic string, id int, columns string) {
-	putRows(b, topic, 0, fmt.Sprintf(`{"id":%d}={"op":"u","after":{"id":%[1]d,%s}}`, id, columns))
+	putRows(b, topic, 0, fmt.Sprintf(`{"id":%d}=`, id)+described(`{"op":"u","after":{"id":%d,%s}}`, id, columns))
+}
+
+// described returns an event with a schema, which names the type of its columns of text.
+func described(event string, args ...any) string {
+	const texts = `{"field":"name","type":"string"},{"field":"notes","type":"string"},{"field":"city","type":"string"}`
+	const schema = `{"fields":[{"field":"after","fields":[` + texts + `]}]}`
+	return `{"schema":` + schema + `,"payload":` + fmt.Sprintf(event, args...) + "}"
 }
 
 // Customers sign up and order while the job is stopped.
@@ -267,7 +274,7 @@ func keepsLargeValues(t *testing.T, b *kafkatest.Broker) {
 
 func remembersPrimaryKey(t *testing.T, b *kafkatest.Broker) {
 	topic, next := b.Topic(1), b.Topic(1)
-	const wider = `{"tenant":7,"id":1}={"op":"u","after":{"id":1,"tenant":7,"name":"b"}}`
+	wider := `{"tenant":7,"id":1}=` + described(`{"op":"u","after":{"id":1,"tenant":7,"name":"b"}}`)
 	putUpdate(b, topic, 1, `"name":"a","tenant":7`)
 	w := newWatched(t).of(changeRows[person](b, topic, kafka.DropUndecodable)).becomes("{1,a}")
 	w.stop()
@@ -298,7 +305,7 @@ func remembersOptionalColumn(t *testing.T, b *kafkatest.Broker) {
 func takesResentEvents(t *testing.T, b *kafkatest.Broker) {
 	topic, now := b.Topic(2), time.Now()
 	put := func(partition int32, id, committed int, columns string) {
-		value := fmt.Appendf(nil, `{"op":"c","source":{"ts_ms":%d},"after":{"id":%d,%s}}`, committed, id, columns)
+		value := []byte(described(`{"op":"c","source":{"ts_ms":%d},"after":{"id":%d,%s}}`, committed, id, columns))
 		b.Produce(&kgo.Record{Topic: topic, Partition: partition, Timestamp: now, Key: fmt.Appendf(nil, `{"id":%d}`, id), Value: value})
 	}
 	put(0, 1, 10, `"name":"a"`)
@@ -311,7 +318,7 @@ func takesResentEvents(t *testing.T, b *kafkatest.Broker) {
 func findsRowByKey(t *testing.T, b *kafkatest.Broker) {
 	for key, columns := range map[string]string{"7": `"id":7`, "7,north": `"zone":"north","id":7`, "a,b": `"id":"a,b"`} {
 		topic := b.Topic(1)
-		putRows(b, topic, 0, `{`+columns+`}={"op":"c","after":{"id":7,"name":"a"}}`)
+		putRows(b, topic, 0, `{`+columns+`}=`+described(`{"op":"c","after":{"id":7,"name":"a"}}`))
 		var job askback.Job
 		w := newWatched(t)
 		w.more = []askback.Option{askback.WithJob(&job)}

@@ -1,9 +1,35 @@
 // Package avro is the format of Avro's binary encoding: plain, in the wire format of a schema
-// registry, or in object container files. The manual is docs/connect/schemas.md.
+// registry, or in object container files. The manual is docs/connect/formats.md.
 //
 // The tag `avro:"name"` gives a field its name in the schema. Tags and single values are mapped as by
 // github.com/twmb/avro. The writer's schema is compared with the Go type: each value is converted, or
 // refused with the name of its field.
+//
+// # Evolution
+//
+// A field that the writer lacks gets its default, and without one the job fails. A record with a new enum symbol, a
+// new branch or a null that the type cannot hold is a bad record. Without a schema, defaults and aliases come from the
+// tag options default= and alias=, a pointer's default is nil, and the name of the Go type must be that of a
+// registered record. A map that is written as a record must have no other keys.
+//
+// # Times and decimals
+//
+// The writer's unit is its logical type, or the connect.name of Kafka Connect and Debezium. A time.Time, a
+// time.Duration, a decimal.Decimal, a *big.Rat, a string and a float64 get the converted value. An integer or a []byte
+// gets the bare value, and the job fails if the writer's unit then changes. If the writer names no unit, give it in
+// your schema or with a tag option such as timestamp-millis. A date is written as the day in the time's own zone.
+//
+// # Unions
+//
+// A pointer or an sql.Null type stands for null and one other type. For other unions use a struct with a pointer for
+// each branch, such as struct{ Paid *Paid; Refunded *Refunded }, whose fields have the names of the branches. It also
+// reads a topic whose records have several schemas. A struct with the name of one record stands for that branch. An any
+// holds a record as a map[string]any. A value that fits two branches, such as a string and an enum, is not written.
+//
+// # Limits
+//
+// Records nest up to 1,000 deep. The lists, maps and pointers of a value may take 4 MiB plus 1,024 times the size of
+// its record, up to about 256 MiB. Decoded strings share blocks of 1 KiB, so clone one that stays in state for long.
 package avro
 
 import (
@@ -42,12 +68,17 @@ func Plain[T any](schema string) format.Format[T] { return newFormat[T](nil, sch
 // A source resolves the schema of each record to the given one, by Avro's rules. A sink writes with
 // the given one, which it finds under r.Subject. If it is "", a source compares the schema of each
 // record with T itself, and a sink derives one from the struct T.
+//
+// A value whose whole schema is "bytes" has no length in front, as Confluent's clients write it.
 func Registered[T any](r format.Registry, schema string) format.Format[T] {
 	return newFormat[T](&r, schema, false)
 }
 
 // Container is the format of object container files (.avro), for files.Read and files.Write. Each
 // file holds its schema, which is resolved as by Registered.
+//
+// A source reads the codecs null, deflate, snappy, zstandard and bzip2, blocks of up to 128 MiB, and a schema of up to
+// 2 MiB. A sink does not compress. A restarted task reads its current file again from the start.
 func Container[T any](schema string) format.Format[T] { return newFormat[T](nil, schema, true) }
 
 func newFormat[T any](r *format.Registry, schema string, container bool) format.Format[T] {
@@ -280,7 +311,7 @@ func (c *coder) Append(ctx context.Context, dst []byte, v any) ([]byte, error) {
 		dst = binary.BigEndian.AppendUint32(append(dst, 0), id)
 	}
 	out, err := c.write(ctx, dst, reflect.ValueOf(v).Elem(), 0)
-	if err == nil && c.registry != nil && c.own.kind == "bytes" && !c.hasLength(ctx) {
+	if err == nil && c.registry != nil && c.own.kind == "bytes" && !rules.FromContext(ctx).AvroBytesHaveLength() {
 		_, size := binary.Varint(out[len(dst):])
 		out = slices.Delete(out, len(dst), len(dst)+size)
 	}

@@ -2,6 +2,7 @@ package avro_test
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"net/http"
 	"path"
@@ -16,8 +17,8 @@ import (
 	"github.com/askback/askback/internal/testkit/must"
 )
 
-// warnsOfUnits reads a field of type V from some writers, twice: by a registry, and from their containers.
-func warnsOfUnits[V any](t *testing.T, want int, reader, body string, writers ...string) {
+// refusesUnits reads a field of type V from some writers, twice: by a registry, and from their containers.
+func refusesUnits[V any](t *testing.T, refused bool, reader, body string, writers ...string) {
 	t.Helper()
 	type Value struct {
 		V V `avro:"v"`
@@ -27,21 +28,23 @@ func warnsOfUnits[V any](t *testing.T, want int, reader, body string, writers ..
 		return holding(writers[id%len(writers)]), ""
 	})
 	registered, container := avro.Registered[Value](r, holding(reader)), avro.Container[Value](holding(reader))
-	ctx, byID := listen(t)
-	fileCtx, byFile := listen(t)
+	var byID, byFile error
 	for i := range 2 * len(writers) {
-		must.Do(t, must.Get(registered.NewDecoder()).Decode(ctx, append([]byte{0, 0, 0, 0, byte(len(writers) + i)}, body...), new(Value)))
+		record := append([]byte{0, 0, 0, 0, byte(len(writers) + i)}, body...)
+		byID = cmp.Or(byID, must.Get(registered.NewDecoder()).Decode(t.Context(), record, new(Value)))
 
 		header := "Obj\x01" + long(1) + text("avro.schema") + text(holding(writers[i%len(writers)])) + long(0) + strings.Repeat("s", 16)
 		d := must.Get(container.NewDecoder())
 		var unpacked bytes.Buffer
 		must.Get(unpacked.ReadFrom(d.(plaintext.Unpacker).Unpack(strings.NewReader(header))))
 		must.Get(d.(format.FileDecoder).Header(unpacked.Bytes(), true))
-		must.Do(t, d.Decode(fileCtx, []byte(body), new(Value)))
+		byFile = cmp.Or(byFile, d.Decode(t.Context(), []byte(body), new(Value)))
 	}
-	for _, w := range []*warnings{byID, byFile} {
-		if len(w.all) != want || want > 0 && !strings.Contains(w.all[0], "field v gets bare values") {
-			t.Errorf("%s as %T: the warnings are %q", writers, *new(V), w.all)
+	for _, err := range []error{byID, byFile} {
+		if refused {
+			wantFailure(t, err, "field v gets bare values")
+		} else if err != nil {
+			t.Errorf("%s as %T: %v", writers, *new(V), err)
 		}
 	}
 }
@@ -53,18 +56,18 @@ func TestBareValuesOfTwoUnits(t *testing.T) {
 		return fmt.Sprintf(`{"type":"bytes","logicalType":"decimal","precision":%d,"scale":%d}`, precision, scale)
 	}
 	millis, micros := logical("timestamp-millis"), logical("timestamp-micros")
-	warnsOfUnits[int64](t, 1, "", long(1), millis, micros, logical("timestamp-nanos"))
-	warnsOfUnits[int64](t, 1, `"long"`, long(1), millis, `"long"`, micros)
-	warnsOfUnits[int64](t, 1, "", long(1), `{"type":"int","logicalType":"time-millis"}`, logical("time-micros"))
-	warnsOfUnits[*int64](t, 1, "", long(1)+long(1), `["null",`+millis+`]`, `["null",`+micros+`]`)
-	warnsOfUnits[[]int64](t, 1, "", long(1)+long(1)+long(0), `{"type":"array","items":`+millis+`}`, `{"type":"array","items":`+micros+`}`)
-	warnsOfUnits[any](t, 1, "", long(1), debezium("Timestamp"), debezium("MicroTimestamp"))
-	warnsOfUnits[[]byte](t, 1, "", text("a"), decimal(9, 2), decimal(9, 4))
-	warnsOfUnits[[]byte](t, 1, `"bytes"`, text("a"), decimal(9, 2), decimal(9, 4))
+	refusesUnits[int64](t, true, "", long(1), millis, micros, logical("timestamp-nanos"))
+	refusesUnits[int64](t, true, `"long"`, long(1), millis, `"long"`, micros)
+	refusesUnits[int64](t, true, "", long(1), `{"type":"int","logicalType":"time-millis"}`, logical("time-micros"))
+	refusesUnits[*int64](t, true, "", long(1)+long(1), `["null",`+millis+`]`, `["null",`+micros+`]`)
+	refusesUnits[[]int64](t, true, "", long(1)+long(1)+long(0), `{"type":"array","items":`+millis+`}`, `{"type":"array","items":`+micros+`}`)
+	refusesUnits[any](t, true, "", long(1), debezium("Timestamp"), debezium("MicroTimestamp"))
+	refusesUnits[[]byte](t, true, "", text("a"), decimal(9, 2), decimal(9, 4))
+	refusesUnits[[]byte](t, true, `"bytes"`, text("a"), decimal(9, 2), decimal(9, 4))
 
-	warnsOfUnits[int64](t, 0, "", long(1), `"long"`, millis, debezium("Timestamp"), logical("local-timestamp-millis"))
-	warnsOfUnits[[]byte](t, 0, "", text("a"), decimal(9, 2), decimal(12, 2))
-	warnsOfUnits[float64](t, 0, "", text("a"), decimal(9, 2), decimal(9, 4))
-	warnsOfUnits[time.Time](t, 0, "", long(1), millis, micros)
-	warnsOfUnits[any](t, 0, "", long(1), millis, micros)
+	refusesUnits[int64](t, false, "", long(1), `"long"`, millis, debezium("Timestamp"), logical("local-timestamp-millis"))
+	refusesUnits[[]byte](t, false, "", text("a"), decimal(9, 2), decimal(12, 2))
+	refusesUnits[float64](t, false, "", text("a"), decimal(9, 2), decimal(9, 4))
+	refusesUnits[time.Time](t, false, "", long(1), millis, micros)
+	refusesUnits[any](t, false, "", long(1), millis, micros)
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/askback/askback/internal/base/sizes"
 )
 
-// This file bounds what a schema from a file can cost. docs/connect/schemas.md states the limits.
+// This file bounds what a schema from a file can cost. The comment of Container states the limits.
 
 const (
 	maxSchema  = 2 << 20 // bytes

@@ -10,31 +10,22 @@ import (
 )
 
 func TestWholeSchemaIsBytes(t *testing.T) {
-	const (
-		ambiguous = `its schema is just "bytes", and it begins with what may be its length: ` +
-			`set Registry.BytesHaveLength if its writer adds one, ` +
-			`or Registry.BareBytes if not, as with Confluent's clients`
-		// The reason of a dead letter in a log of format 8.
-		noLength = `its schema is just "bytes", and it has no length: ` +
-			`if Confluent's clients write it, set Registry.BareBytes`
-	)
+	// This is the reason of a dead letter in a log of format 8.
+	const noLength = `its schema is just "bytes", and it has no length: ` +
+		`if Confluent's clients write it, set Registry.BareBytes`
 	bodies := [...]string{"", "abc", "\x02ab", "\x00", "\x02a"}
 	type values = [len(bodies)]string // or errors
 	for _, c := range []struct {
-		under        rules.Rules
-		bare, length bool
-		written      string // for "a"
-		read         values
+		under   rules.Rules
+		written string // for "a"
+		read    values
 	}{
-		{rules.Latest, false, false, "a", values{"", "abc", "\x02ab", ambiguous, ambiguous}},
-		{rules.Latest, true, false, "a", bodies},
-		{rules.Latest, false, true, "\x02a", values{noLength, noLength, noLength, "", "a"}},
-		{rules.Eighth, false, false, "\x02a", values{noLength, noLength, noLength, "", "a"}},
-		{rules.Eighth, true, false, "a", bodies},
+		{rules.Latest, "a", bodies},
+		{rules.Eighth, "\x02a", values{noLength, noLength, noLength, "", "a"}},
 	} {
-		t.Run(fmt.Sprintf("rules %d, bare %v, length %v", c.under, c.bare, c.length), func(t *testing.T) {
+		t.Run(fmt.Sprint("rules ", c.under), func(t *testing.T) {
 			r := registryWith(t, `"bytes"`)
-			r.BareBytes, r.BytesHaveLength, r.RejectUnreadable = c.bare, c.length, true
+			r.RejectUnreadable = true
 			f := avro.Registered[[]byte](r, `"bytes"`)
 			ctx := rules.NewContext(t.Context(), c.under)
 			record := must.Get(must.Get(f.NewEncoder()).Append(ctx, nil, new([]byte("a"))))
@@ -52,16 +43,4 @@ func TestWholeSchemaIsBytes(t *testing.T) {
 			}
 		})
 	}
-}
-
-func TestAmbiguousBytesFailTheTopology(t *testing.T) {
-	_, err := decode(t, avro.Registered[[]byte](registryWith(t, `"bytes"`), `"bytes"`), one+"\x02a")
-	wantFailure(t, err, "set Registry.BytesHaveLength")
-}
-
-func TestBytesHaveOneForm(t *testing.T) {
-	r := registryWith(t, `"bytes"`)
-	r.BareBytes, r.BytesHaveLength = true, true
-	_, err := avro.Registered[[]byte](r, `"bytes"`).NewDecoder()
-	wantFault(t, err, "both BareBytes and BytesHaveLength")
 }

@@ -89,6 +89,8 @@ func (d *deriver) field(f reflect.StructField, m member, depth int) (object, err
 		names := strings.Split(strings.Trim(value, "[]"), ",")
 		switch key {
 		case "", "inline", "omitzero":
+		case "omitempty": // the library does not know it
+			d.needed = true
 		case "alias":
 			earlier, _ := field["aliases"].([]string)
 			field["aliases"] = append(earlier, names...)

@@ -1,31 +1,31 @@
 package avro_test
 
 import (
-	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/askback/askback/format/avro"
+	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/testkit/must"
 )
 
-// wantWritten writes a value twice. It expects one warning with a text, or none if that is "".
-func wantWritten[T any](t *testing.T, v *T, record, warning string) {
+// wantWritten expects a record in the log of release 0.4, and else a failure with a text, unless that is "".
+func wantWritten[T any](t *testing.T, v *T, record, failure string) {
 	t.Helper()
-	ctx, w := listen(t)
 	e := must.Get(avro.Plain[T]("").NewEncoder())
-	for range 2 {
-		if got := must.Get(e.Append(ctx, nil, v)); string(got) != record {
-			t.Errorf("%T is written as %q, want %q", v, got, record)
-		}
+	if got := must.Get(e.Append(rules.NewContext(t.Context(), rules.Eighth), nil, v)); string(got) != record {
+		t.Errorf("%T is written as %q, want %q", v, got, record)
 	}
-	if len(w.all) != min(len(warning), 1) || !strings.Contains(strings.Join(w.all, ""), warning) {
-		t.Errorf("%T has the warnings %q, want %q", v, w.all, warning)
+	_, err := e.Append(t.Context(), nil, v)
+	if failure == "" {
+		must.Do(t, err)
+	} else {
+		wantFailure(t, err, failure)
 	}
 }
 
-func TestWarnsOfLostFields(t *testing.T) {
+func TestRefusesLostFields(t *testing.T) {
 	type (
 		Day     struct{ at time.Time }
 		Nothing struct{}

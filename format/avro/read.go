@@ -118,7 +118,7 @@ func (p *planner) union(w, r *node, t reflect.Type) (reader, error) {
 
 func (p *planner) branch(w, r, own *node, choice []member, t reflect.Type) (_ reader, err error) {
 	if w.kind == "null" {
-		return p.null(r, t, choice != nil || slices.Contains(p.member.options, "omitzero"))
+		return p.null(r, t, choice != nil || slices.ContainsFunc(p.member.options, row.IsOmit))
 	}
 	mine := own.branchFor(w)
 	if mine == nil {
@@ -165,9 +165,10 @@ func (p *planner) null(r *node, t reflect.Type, declared bool) (reader, error) {
 		return refuse(nil), nil
 	case p.derived:
 		return nil, misfit{fmt.Errorf("it is null, which a %v cannot hold: make it a pointer, or give it the tag option omitzero", t)}
+	case row.KindOf(t) == row.Text:
+		return refuse(nil), nil
 	}
-	warn := warning("field %s is null, and is read as the zero %v: make it a pointer, or give it the tag option omitzero", p.member.name, t)
-	return func(in *input, _ reflect.Value) error { warn(in.ctx); return nil }, nil
+	return refusing(row.NullError(t), refuse(nil)), nil
 }
 
 // oneOfRecords reads a branch of a union of several records into a type that has no field for each.
@@ -335,17 +336,15 @@ func (p *planner) record(w, r *node, t reflect.Type, members []member) (_ reader
 		}
 		steps = append(steps, fill)
 	}
-	if warn := p.lossWarning(t); warn != nil {
-		steps = append(steps, func(in *input, _ reflect.Value) error {
-			warn(in.ctx)
-			return nil
-		})
-	}
 	object, size := isMap(t), len(steps) // a step that takes no memory still takes time
 	if object {
 		size += sizes.MapBytes(len(members), int(t.Key().Size()+t.Elem().Size()))
 	}
+	lost := p.lossOf(t, "read from Avro")
 	return func(in *input, v reflect.Value) error {
+		if err := row.Refuse(in.ctx, lost); err != nil {
+			return err
+		}
 		if in.depth++; in.depth > maxDepth {
 			return errDeep
 		}
@@ -417,11 +416,14 @@ func (p *planner) absent(own field, m member, unread []string) (reader, error) {
 		return nil, fmt.Errorf("the writer calls it %s: give it the tag `avro:%[1]q`", unread[i])
 	}
 	if p.derived && own.value == nil && (m.typ.Kind() == reflect.Pointer || isAny(m.typ)) { // each pointer has the default nil
-		if unread == nil {
-			return refuse(nil), nil
+		spelling := row.SpellingOf(m.name, slices.ContainsFunc(m.options, row.IsOmit), row.NeedsValue(baseOf(m.typ)))
+		for _, name := range unread {
+			if spelling.Misspelt([]byte(name), row.LettersOf([]byte(name))) {
+				const text = "the writer lacks it, and has %s: give it the tag `avro:%[1]q`, or give a schema"
+				return refusing(unreadable{fmt.Errorf(text, name)}, refuse(nil)), nil
+			}
 		}
-		warn := warning("field %s is nil, since the writer lacks it: if it is one of %.20q, give it that name in its tag", m.name, unread[:min(len(unread), 20)])
-		return func(in *input, _ reflect.Value) error { warn(in.ctx); return nil }, nil
+		return refuse(nil), nil
 	}
 	if !own.hasDefault {
 		return nil, errors.New("the writer lacks it, and it has no default: give it one, or an alias")

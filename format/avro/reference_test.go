@@ -175,7 +175,7 @@ func TestConfluentsOtherWireFormats(t *testing.T) {
 	fake := srfake.New()
 	defer fake.Close()
 	call := confluent.Start(t, fake.URL())
-	r := format.Registry{URL: fake.URL(), Subject: "raw-value", Register: true, BareBytes: true}
+	r := format.Registry{URL: fake.URL(), Subject: "raw-value", Register: true}
 
 	var parts [2][]byte
 	call("with_header", object{"topic": "orders", "schema": schema, "value": object{"id": 1, "shop": "ab", "time": 2}}, &parts)

@@ -67,40 +67,37 @@ func listen(t *testing.T) (context.Context, *warnings) {
 }
 
 // read decodes a field of type V twice, and returns what was logged.
-func read[V any](t *testing.T, writer, reader, body string) (_ V, warned string, err error) {
+func read[V any](t *testing.T, writer, reader, body string) (V, error) {
 	type Value struct {
 		V V `avro:"v"`
 	}
 	var v Value
-	ctx, w := listen(t)
+	ctx := t.Context()
 	d, err := avro.Registered[Value](registryWith(t, holding(writer)), holding(reader)).NewDecoder()
 	for i := 0; i < 2 && err == nil; i++ {
 		err = d.Decode(ctx, []byte(one+body), &v)
 	}
-	if len(w.all) > 1 {
-		t.Errorf("warned more than once: %q", w.all)
-	}
-	return v.V, strings.Join(w.all, ""), err
+	return v.V, err
 }
 
 func reads[V any](t *testing.T, writer, reader, body string, want V) {
 	t.Helper()
-	if got, warned, err := read[V](t, writer, reader, body); err != nil || warned != "" || !reflect.DeepEqual(got, want) {
-		t.Errorf("%s as %s: got %#v, %v, %s; want %#v", writer, reader, got, err, warned, want)
+	if got, err := read[V](t, writer, reader, body); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("%s as %s: got %#v, %v; want %#v", writer, reader, got, err, want)
 	}
 }
 
 // fails is for what is the fault of the schema, and rejects for that of the record.
 func fails[V any](t *testing.T, writer, reader, body, want string) {
 	t.Helper()
-	_, _, err := read[V](t, writer, reader, body)
+	_, err := read[V](t, writer, reader, body)
 	wantFailure(t, err, want)
 	wantFailure(t, err, "field v")
 }
 
 func rejects[V any](t *testing.T, writer, reader, body, want string) {
 	t.Helper()
-	_, _, err := read[V](t, writer, reader, body)
+	_, err := read[V](t, writer, reader, body)
 	wantFault(t, err, want)
 	wantFault(t, err, "field v")
 }
@@ -175,16 +172,12 @@ func TestTimesHaveTheWritersUnit(t *testing.T) {
 	}
 	fails[time.Time](t, connect("long", "io.debezium.time.Year"), inMillis, long(0), "cannot hold io.debezium.time.Year")
 	fails[time.Time](t, connect("long", "own"), inMillis, long(day.UnixMicro()), "hardly in milliseconds")
-	if got, warned, err := read[time.Time](t, connect("long", "own"), inMillis, long(day.UnixMilli())); got != day || err != nil || !strings.Contains(warned, "no known unit") {
-		t.Errorf("an unknown name, and a unit in the own schema: %v, %v, %q", got, err, warned)
-	}
+	reads(t, connect("long", "own"), inMillis, long(day.UnixMilli()), day)
 	reads(t, connect("long", "io.debezium.time.Timestamp"), logical("long", "local-timestamp-millis"), long(7), int64(7))
 	reads(t, connect("string", "io.debezium.data.Uuid"), logical("string", "uuid"), text("01000000-0000-0000-0000-000000000000"), [16]byte{1})
 	fails[time.Time](t, `"long"`, "", long(day.Unix()), "hardly in milliseconds")
 	fails[time.Time](t, `"long"`, "", long(day.UnixMicro()), "hardly in milliseconds")
-	if got, warned, err := read[time.Time](t, `"long"`, "", long(day.UnixMilli())); got != day || err != nil || !strings.Contains(warned, "field v has no unit") {
-		t.Errorf("a bare long: %v, %v, %q", got, err, warned)
-	}
+	fails[time.Time](t, `"long"`, "", long(day.UnixMilli()), `avro:"v,timestamp-millis"`)
 }
 
 func TestDateIsThatOfTheTimesZone(t *testing.T) {
@@ -356,9 +349,8 @@ func TestEvolutions(t *testing.T) {
 	rejects[int32](t, `"long"`, "", long(1<<40), "int32")
 	fails[int64](t, `"double"`, "", strings.Repeat("\x00", 8), "cannot hold double")
 	fails[float32](t, `"double"`, "", strings.Repeat("\x00", 8), "cannot hold double")
-	if got, warned, err := read[string](t, `["null","string"]`, `["null","string"]`, long(0)); got != "" || err != nil || !strings.Contains(warned, "field v is null") {
-		t.Errorf("null without a pointer: %q, %v, %q", got, err, warned)
-	}
+	reads(t, `["null","string"]`, `["null","string"]`, long(0), "")
+	rejects[int64](t, `["null","long"]`, `["null","long"]`, long(0), "it is NULL")
 }
 
 func TestFieldsOfDerivedSchema(t *testing.T) {
@@ -388,15 +380,27 @@ func TestFieldsOfDerivedSchema(t *testing.T) {
 			t.Errorf("an alias and defaults: %v, %v", got, err)
 		}
 	}
-	type Sale struct{ Net *int64 }
-	ctx, w := listen(t)
-	must.Do(t, must.Get(avro.Registered[Sale](r, "").NewDecoder()).Decode(ctx, []byte(record), new(Sale)))
-	must.Get(must.Get(avro.Plain[Order]("").NewEncoder()).Append(ctx, nil, &Order{Time: day}))
-	must.Get(must.Get(avro.Plain[Order]("").NewEncoder()).Append(ctx, nil, &Order{Time: day.Add(1)}))
-	must.Get(must.Get(avro.Plain[any](paid).NewEncoder()).Append(ctx, nil, new(any(map[string]any{"cents": 1, "tip": 2}))))
-	if len(w.all) != 3 || !strings.Contains(w.all[0], `Net is nil`) || !strings.Contains(w.all[1], "time is cut to milliseconds") || !strings.Contains(w.all[2], "are not written") {
-		t.Errorf("warned of %q", w.all)
+	{
+		type Sale struct {
+			Net *int64 `avro:"net_cnets"`
+		}
+		_, err := decode(t, avro.Registered[Sale](r, ""), record)
+		wantFailure(t, err, `avro:"net_cents"`)
 	}
+	{
+		type Sale struct {
+			Net int64 `avro:"net_cents,omitempty"`
+		}
+		must.Get(decode(t, avro.Registered[Sale](r, ""), one+long(0)))
+		must.Get(encode(t, avro.Plain[Sale](""), Sale{}))
+	}
+	type Sale struct{ Net *int64 }
+	must.Get(decode(t, avro.Registered[Sale](r, ""), record))
+	must.Get(encode(t, avro.Plain[Order](""), Order{Time: day.Add(1)}))
+	_, err := encode(t, avro.Plain[any](paid), any(map[string]any{"cents": 1, "tip": 2}))
+	wantFault(t, err, "keys that are no fields")
+	_, err = encode(t, avro.Plain[string](`"string"`), "\xff")
+	wantFault(t, err, "not UTF-8")
 }
 
 // The envelope of a table as Debezium registers it, read without a schema.
@@ -464,7 +468,7 @@ func TestSubjectInContext(t *testing.T) {
 	}
 }
 
-func TestIDOfSeveralContextsWarns(t *testing.T) {
+func TestIDOfSeveralContextsFails(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var answer any = map[string]string{"schema": holding(`"long"`)}
 		switch inEurope := r.URL.Query().Get("subject") == ":.eu:"; {
@@ -480,15 +484,17 @@ func TestIDOfSeveralContextsWarns(t *testing.T) {
 	}))
 	defer server.Close()
 	for _, c := range []struct {
-		subject  string
-		id       byte
-		warnings int
-	}{{"", 1, 1}, {"s", 1, 1}, {":.:", 1, 0}, {":.eu:", 1, 0}, {"", 2, 0}, {"", 3, 0}} {
-		ctx, told := listen(t)
+		subject string
+		id      byte
+		fails   bool
+	}{{"", 1, true}, {"s", 1, true}, {":.:", 1, false}, {":.eu:", 1, false}, {"", 2, false}, {"", 3, false}} {
 		d := must.Get(avro.Registered[any](format.Registry{URL: server.URL, Subject: c.subject}, "").NewDecoder())
-		must.Do(t, d.Decode(ctx, []byte{0, 0, 0, 0, c.id, 2}, new(any)))
-		if len(told.all) != c.warnings || c.warnings > 0 && !strings.Contains(told.all[0], `":.eu:"`) {
-			t.Errorf("%+v: %q", c, told.all)
+		record := []byte{0, 0, 0, 0, c.id, 2}
+		must.Do(t, d.Decode(rules.NewContext(t.Context(), rules.Eighth), record, new(any)))
+		if err := d.Decode(t.Context(), record, new(any)); c.fails {
+			wantFailure(t, err, `":.eu:"`)
+		} else if err != nil {
+			t.Errorf("%+v: %v", c, err)
 		}
 	}
 }
@@ -501,11 +507,11 @@ func TestRulesAreLoud(t *testing.T) {
 	for ruleSet, want := range map[string]struct{ reads, writes, writesIgnoring bool }{
 		encrypt: {},
 		rule("encodingRules", "TRANSFORM", "WRITEREAD", "ENCRYPT_PAYLOAD"): {},
-		rule("domainRules", "CONDITION", "WRITE", "CEL"):                   {true, true, true},
+		rule("domainRules", "CONDITION", "WRITE", "CEL"):                   {true, false, true},
 		rule("domainRules", "TRANSFORM", "WRITE", "CEL_FIELD"):             {true, false, true},
-		rule("domainRules", "CONDITION", "READ", "CEL"):                    {true, true, true},
+		rule("domainRules", "CONDITION", "READ", "CEL"):                    {false, true, true},
 		rule("domainRules", "TRANSFORM", "READ", "CEL_FIELD"):              {false, true, true},
-		rule("migrationRules", "TRANSFORM", "UPDOWN", "JSONATA"):           {true, true, true},
+		rule("migrationRules", "TRANSFORM", "UPDOWN", "JSONATA"):           {false, true, true},
 		strings.Replace(encrypt, "{", `{"disabled":true,`, 1):              {true, true, true},
 	} {
 		r := registryOf(t, func(*http.Request) (string, string) { return schema, ruleSet })
@@ -541,14 +547,11 @@ func TestRulesAreLoud(t *testing.T) {
 	_, err = decode(t, avro.Registered[Order](migrating, schema), one+"\x02\x04")
 	wantFailure(t, err, "JSONATA")
 
-	// These change nothing that the job reads or writes.
-	ctx, w := listen(t)
+	// Release 0.4 went on with these, and so does the replay of its log.
+	ctx := rules.NewContext(t.Context(), rules.Eighth)
 	must.Do(t, must.Get(avro.Registered[any](migrating, record(id)).NewDecoder()).Decode(ctx, []byte(one+"\x02\x04"), new(any)))
 	checked := registryOf(t, func(*http.Request) (string, string) { return schema, rule("domainRules", "CONDITION", "WRITE", "CEL") })
 	must.Get(must.Get(avro.Registered[Order](checked, schema).NewEncoder()).Append(ctx, nil, &order))
-	if len(w.all) != 2 || !strings.Contains(w.all[0], "JSONATA") || !strings.Contains(w.all[1], "CEL") {
-		t.Errorf("warned of %q", w.all)
-	}
 }
 
 func TestRuleIsAddedWhileASinkRuns(t *testing.T) {
@@ -580,8 +583,7 @@ func TestRuleIsAddedWhileASinkRuns(t *testing.T) {
 }
 
 func TestSubjectThatASourceMayNotRead(t *testing.T) {
-	byStatus := map[int]int{http.StatusForbidden: 1, http.StatusInternalServerError: 2, http.StatusNotFound: 0}
-	for status, warnings := range byStatus {
+	for _, status := range []int{http.StatusForbidden, http.StatusInternalServerError, http.StatusNotFound} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Path != "/schemas/ids/1" {
 				w.WriteHeader(status)
@@ -589,14 +591,10 @@ func TestSubjectThatASourceMayNotRead(t *testing.T) {
 			_, _ = fmt.Fprintf(w, `{"schema":%q}`, schema)
 		}))
 		for _, subject := range []string{"", "s"} {
-			ctx, w := listen(t)
 			d := must.Get(avro.Registered[Order](format.Registry{URL: server.URL, Subject: subject}, schema).NewDecoder())
-			for range 2 {
-				must.Do(t, d.Decode(ctx, []byte(one+body), new(Order)))
-			}
-			// A registry that fails cannot list its contexts either.
-			if len(w.all) != warnings || warnings > 0 && !strings.Contains(w.all[warnings-1], "migration rule") {
-				t.Errorf("status %d, subject %q: the warnings are %q", status, subject, w.all)
+			err := d.Decode(t.Context(), []byte(one+body), new(Order))
+			if waits := status == http.StatusInternalServerError; (err != nil) != waits || bolt.IsOutage(err) != waits {
+				t.Errorf("status %d, subject %q: %v", status, subject, err)
 			}
 		}
 		server.Close()
@@ -639,10 +637,10 @@ func TestOtherTypeOnTheTopic(t *testing.T) {
 		fake.SeedSchema(c.its, 1, 1, sr.Schema{Schema: c.writer})
 		fake.SeedSchema(c.ours, 2, 2, sr.Schema{Schema: paid})
 		for _, own := range []string{paid, ""} {
-			ctx, w := listen(t)
+			ctx := t.Context()
 			err := must.Get(avro.Registered[Paid](format.Registry{URL: fake.URL()}, own).NewDecoder()).Decode(ctx, []byte(one+long(5)), new(Paid))
-			if err == nil || bolt.IsOutage(err) || bolt.IsPermanent(err) == c.mixed || (len(w.all) == 1) != c.mixed {
-				t.Errorf("%v: %v, with the warnings %q", c, err, w.all)
+			if err == nil || bolt.IsOutage(err) || bolt.IsPermanent(err) == c.mixed {
+				t.Errorf("%v: %v", c, err)
 			}
 		}
 	}

@@ -11,9 +11,11 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/twmb/avro"
 
+	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/row"
@@ -195,17 +197,18 @@ func (p *planner) scalar(w, r *node, t reflect.Type) (reader, error) {
 		return read, err
 	}
 	name := p.member.name
-	warn := warning("field %s has no unit in the writer's schema, and is read as milliseconds: say so with the tag `avro:\"%[1]s,%s\"`", name, r.unit)
-	if w.label != "" {
-		warn = warning("field %s was written as %v, which has no known unit, and is read as %v: if that is wrong, read the bare value", name, w, r)
+	var noUnit error
+	if p.guesses(r) {
+		noUnit = unreadable{fmt.Errorf("it has no unit in the writer's schema: "+
+			"give that with a tag such as `avro:\"%s,%s\"`", name, r.unit)}
 	}
+	read = refusing(noUnit, read)
 	return func(in *input, v reflect.Value) error {
 		// As milliseconds these would be early in 1970, or beyond the year 9999.
 		if i, _ := binary.Varint(in.b); t == timeType && r.unit == "timestamp-millis" && (1e9 <= i && i < 4e9 || i > 253402300799999) {
 			return unreadable{fmt.Errorf("it has no unit in the writer's schema, and %d is hardly in milliseconds: "+
 				"read an int64, or give the unit with a tag such as `avro:\"%s,timestamp-micros\"`", i, name)}
 		}
-		warn(in.ctx)
 		return read(in, v)
 	}, nil
 }
@@ -229,11 +232,13 @@ func (c *coder) notingUnits(read reader, bare []reading.Bare) reader {
 			if in.noted == nil {
 				in.noted = map[*reading.Bare]bool{}
 			}
-			in.noted[plan] = true
 			for _, field := range bare {
 				field.Type = baseOf(c.values).Name()
-				c.units.Note(in.ctx, field, remedy)
+				if err := c.units.Note(in.ctx, field, remedy); err != nil {
+					return bolt.Permanent(err)
+				}
 			}
+			in.noted[plan] = true
 		}
 		return read(in, v)
 	}
@@ -359,8 +364,8 @@ func (p *planner) scalarWriter(n *node, t reflect.Type) (writer, error) {
 	case n.asBig() && n.kind == "bytes" && converts(t, n):
 		return nil, fmt.Errorf("it is a %s, and no negative scale can be written: write the bare value as a []byte", n.inFull())
 	case bare && k == reflect.String && n.kind == "string" && n.unit == "":
-		return func(_ context.Context, dst []byte, v reflect.Value, _ int) ([]byte, error) {
-			return appendString(dst, v.String()), nil
+		return func(ctx context.Context, dst []byte, v reflect.Value, _ int) ([]byte, error) {
+			return appendString(dst, v.String()), checkText(ctx, v.String())
 		}, nil
 	case bare && reflect.Zero(t).CanInt() && (n.kind == "long" || n.kind == "int" && t.Bits() <= 32):
 		return func(_ context.Context, dst []byte, v reflect.Value, _ int) ([]byte, error) {
@@ -381,18 +386,15 @@ func (p *planner) scalarWriter(n *node, t reflect.Type) (writer, error) {
 			return append(dst, 0), nil
 		}, nil
 	}
-	guessed, count, symbolic := p.guesses(n), instants[n.unit].count, n.kind == "enum" && t.Kind() == reflect.String && reflect.PointerTo(t).NumMethod() == 0
-	warn := warning("field %s is cut to milliseconds, the default of a derived schema: choose its unit with a tag such as `avro:\"%[1]s,%s\"`", p.member.name, n.unit)
-	return func(ctx context.Context, dst []byte, v reflect.Value, _ int) ([]byte, error) {
+	count := instants[n.unit].count
+	symbolic := n.kind == "enum" && t.Kind() == reflect.String && reflect.PointerTo(t).NumMethod() == 0
+	return func(_ context.Context, dst []byte, v reflect.Value, _ int) ([]byte, error) {
 		if symbolic {
 			if i := slices.Index(n.symbols, v.String()); i >= 0 {
 				return binary.AppendVarint(dst, int64(i)), nil
 			}
 		}
 		at, _ := reflect.TypeAssert[time.Time](v)
-		if guessed && (at.Nanosecond()%1e6 != 0 || t == durationType && v.Int()%1e6 != 0) {
-			warn(ctx)
-		}
 		if count != nil && t == timeType && 0 <= at.Unix() && at.Unix() < math.MaxInt64/int64(1e9) {
 			return binary.AppendVarint(dst, count(at)), nil
 		}
@@ -408,6 +410,14 @@ func (p *planner) scalarWriter(n *node, t reflect.Type) (writer, error) {
 		unscaled := in.bytes()
 		return appendString(append(dst, in.b...), unscaled), nil
 	}, nil
+}
+
+// checkText refuses a string that other readers of Avro would change or fail at.
+func checkText(ctx context.Context, text string) error {
+	if utf8.ValidString(text) {
+		return nil
+	}
+	return row.Refuse(ctx, row.ErrNotUTF8)
 }
 
 func appendString[S string | []byte](dst []byte, s S) []byte {

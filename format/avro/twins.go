@@ -4,17 +4,15 @@ import (
 	"context"
 	"fmt"
 	"reflect"
-	"sync/atomic"
 
-	"github.com/askback/askback/format/internal/registry"
+	"github.com/askback/askback/internal/row"
 )
 
 // The twins of a union are branches that are read as the same Go type, such as a string and an enum. A value that fits
-// two of them does not tell from which it was read, so it may be written as the other. All tasks share this.
+// two of them does not tell from which it was read, so it is refused. All tasks share this.
 type twins struct {
 	union   *node
 	options []option
-	told    atomic.Bool
 }
 
 // newTwins returns those that an any would hold as a type; nil if there are fewer than two.
@@ -44,10 +42,10 @@ func (n *node) inAny() reflect.Type {
 	return reflect.TypeOf(v)
 }
 
-// check warns once if a value that was written as one branch fits another. It uses the room behind out.
-func (w *twins) check(ctx context.Context, taken *node, out []byte, v reflect.Value, depth int) {
-	if w == nil || ctx == quiet || w.told.Load() {
-		return
+// check refuses a value that was written as one branch, and fits another. It uses the room behind out.
+func (w *twins) check(ctx context.Context, taken *node, out []byte, v reflect.Value, depth int) error {
+	if w == nil || ctx == quiet {
+		return nil
 	}
 	for _, o := range w.options {
 		// A record is read with all its fields, and a coarse time without a finer part.
@@ -55,11 +53,12 @@ func (w *twins) check(ctx context.Context, taken *node, out []byte, v reflect.Va
 			continue
 		}
 		_, err := o.write(quiet, out, v, depth)
-		if err == nil && !w.told.Swap(true) {
-			registry.Warn(ctx, fmt.Errorf("a value fits two branches of %v, and is written as %v and not as %v: "+
+		if err == nil {
+			return row.Refuse(ctx, fmt.Errorf("the value fits two branches of %v, %v and %v: "+
 				"to choose its branch, use a struct with a pointer for each", w.union.branches, taken, o.node))
 		}
 	}
+	return nil
 }
 
 // hasFields reports whether the keys of a map are the fields of a record.

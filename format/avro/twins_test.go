@@ -6,10 +6,11 @@ import (
 	"time"
 
 	"github.com/askback/askback/format/avro"
+	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/testkit/must"
 )
 
-func TestValueThatFitsTwoBranchesWarns(t *testing.T) {
+func TestValueThatFitsTwoBranchesIsRefused(t *testing.T) {
 	const (
 		enum   = `{"type":"enum","name":"E","symbols":["A"]}`
 		fixed  = `{"type":"fixed","name":"F","size":1}`
@@ -19,31 +20,27 @@ func TestValueThatFitsTwoBranchesWarns(t *testing.T) {
 	for _, c := range []struct {
 		branches string
 		value    any
-		warnings int
+		refused  bool
 	}{
-		{`"string",` + enum, "A", 1},
-		{`"string",` + enum, "B", 0},
-		{`"null","string","bytes"`, "A", 0},
-		{`"int","long","double"`, int64(1), 0},
-		{`"bytes",` + fixed, []byte("a"), 1},
-		{`"bytes",` + fixed, []byte("ab"), 0},
-		{times, time.Unix(86400, 0).UTC(), 1},
-		{times, time.Unix(1, 0).UTC(), 0},
-		{object, map[string]any{"n": int64(1)}, 1},
-		{object, map[string]any{"m": int64(1)}, 0},
+		{`"string",` + enum, "A", true},
+		{`"string",` + enum, "B", false},
+		{`"null","string","bytes"`, "A", false},
+		{`"int","long","double"`, int64(1), false},
+		{`"bytes",` + fixed, []byte("a"), true},
+		{`"bytes",` + fixed, []byte("ab"), false},
+		{times, time.Unix(86400, 0).UTC(), true},
+		{times, time.Unix(1, 0).UTC(), false},
+		{object, map[string]any{"n": int64(1)}, true},
+		{object, map[string]any{"m": int64(1)}, false},
 	} {
 		type Value struct {
 			V any `avro:"v"`
 		}
-		ctx, told := listen(t)
 		e := must.Get(avro.Plain[Value](holding("[" + c.branches + "]")).NewEncoder())
-		first := must.Get(e.Append(ctx, nil, &Value{c.value}))
-		second := must.Get(e.Append(ctx, nil, &Value{c.value}))
-		if string(first) != string(second) {
-			t.Errorf("%v is written as %q, and after the warning as %q", c.value, first, second)
-		}
-		if len(told.all) != c.warnings || c.warnings > 0 && !strings.Contains(told.all[0], "fits two branches") {
-			t.Errorf("%v in %s: %q", c.value, c.branches, told.all)
+		must.Get(e.Append(rules.NewContext(t.Context(), rules.Eighth), nil, &Value{c.value}))
+		_, err := e.Append(t.Context(), nil, &Value{c.value})
+		if (err != nil) != c.refused || c.refused && !strings.Contains(err.Error(), "fits two branches") {
+			t.Errorf("%v in %s: %v", c.value, c.branches, err)
 		}
 	}
 }

@@ -7,11 +7,11 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"sync/atomic"
 
-	"github.com/askback/askback/format/internal/registry"
+	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/row"
+	"github.com/askback/askback/internal/stored/rules"
 )
 
 // A member is a field of a struct, under its name in a schema.
@@ -69,14 +69,10 @@ func inlined(f reflect.StructField) bool {
 	return f.Anonymous && tag[0] == "" && !row.IsValue(baseOf(f.Type)) || slices.Contains(tag[1:], "inline")
 }
 
-// lossWarning returns the warning of a struct that has data which no member holds, such as in an unexported type, or
+// lossOf returns the reason to refuse a struct that has data which no member holds, such as in an unexported type, or
 // nil. The members are planned, and so checked, on their own.
-func (p *planner) lossWarning(t reflect.Type) func(context.Context) {
-	lost := codec.Mapping{Tag: "avro", Inlines: inlined}.Lost(t, p.member.name)
-	if lost == nil {
-		return nil
-	}
-	return warning("Avro loses data: %w", lost)
+func (p *planner) lossOf(t reflect.Type, how string) error {
+	return bolt.Permanent(row.Lost(t, how, codec.Mapping{Tag: "avro", Inlines: inlined}.Lost(t, p.member.name)))
 }
 
 func memberNamed(members []member, name string) *member {
@@ -188,15 +184,16 @@ func about(err error, format string, arg any) error {
 
 func inField(name string, err error) error { return about(err, "field %.200s", name) }
 
-// quiet is the context of calls that have no task to warn.
-var quiet = context.TODO()
+// quiet is the context of calls whose result is no record, such as those that route a key or try a branch.
+// They refuse nothing that an earlier release has accepted.
+var quiet = rules.NewContext(context.Background(), rules.Eighth)
 
-// warning returns a function that logs a text the first time.
-func warning(format string, args ...any) func(context.Context) {
-	var told atomic.Bool
-	return func(ctx context.Context) {
-		if ctx != quiet && !told.Load() && !told.Swap(true) {
-			registry.Warn(ctx, fmt.Errorf(format, args...))
+// refusing returns a reader that fails for a reason. Under the rules of an earlier release it calls read instead.
+func refusing(reason error, read reader) reader {
+	return func(in *input, v reflect.Value) error {
+		if err := row.Refuse(in.ctx, reason); err != nil {
+			return err
 		}
+		return read(in, v)
 	}
 }

@@ -11,11 +11,13 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/askback/askback/internal/row"
 )
 
 // We write records ourselves, since the library's encoder writes the entries of a map in random order: see mapWriter.
 
-// A writer appends a value. Ctx is only for warnings.
+// A writer appends a value. Ctx has the rules of the task.
 type writer func(ctx context.Context, dst []byte, v reflect.Value, depth int) ([]byte, error)
 
 // writer plans a node and a type once. One that contains itself calls what it will become.
@@ -100,7 +102,7 @@ func (p *planner) valueWriter(n *node, t reflect.Type) (writer, error) {
 		return p.unionWriter(n, t)
 	case n.kind == "record" && isRecord(t):
 		write, err := p.structWriter(n, t)
-		return p.warnOfLoss(write, t), err
+		return p.refusingLoss(write, t), err
 	case n.kind == "record" && isMap(t):
 		return p.objectWriter(n, t)
 	case n.kind == "array" && (k == reflect.Slice || k == reflect.Array):
@@ -128,14 +130,16 @@ func (p *planner) defaultOf(f field) (value []byte, err error) {
 	return write(quiet, []byte{}, v, 0)
 }
 
-// warnOfLoss adds a warning to the writer of a struct whose data, or that of a struct that it embeds, is unexported.
-func (p *planner) warnOfLoss(write writer, t reflect.Type) writer {
-	warn := p.lossWarning(t)
-	if warn == nil {
+// refusingLoss makes the writer of a struct fail if its data, or that of a struct that it embeds, is unexported.
+func (p *planner) refusingLoss(write writer, t reflect.Type) writer {
+	lost := p.lossOf(t, "written as Avro")
+	if lost == nil {
 		return write
 	}
 	return func(ctx context.Context, dst []byte, v reflect.Value, depth int) ([]byte, error) {
-		warn(ctx)
+		if err := row.Refuse(ctx, lost); err != nil {
+			return nil, err
+		}
 		return write(ctx, dst, v, depth)
 	}
 }
@@ -226,7 +230,7 @@ func (p *planner) objectWriter(n *node, t reflect.Type) (writer, error) {
 			return p.defaultOf(f)
 		})
 	}
-	warn := warning("a map has keys that are no fields of %v, and are not written: delete them, or add them to the schema", n)
+	errExtra := fmt.Errorf("the map has keys that are no fields of %v: delete them, or add them to the schema", n)
 	return func(ctx context.Context, dst []byte, v reflect.Value, depth int) (_ []byte, err error) {
 		if depth >= maxDepth {
 			return nil, errDeep
@@ -245,7 +249,7 @@ func (p *planner) objectWriter(n *node, t reflect.Type) (writer, error) {
 			}
 		}
 		if left > 0 {
-			warn(ctx)
+			return dst, row.Refuse(ctx, errExtra)
 		}
 		return dst, nil
 	}, nil
@@ -299,6 +303,9 @@ func mapWriter(write writer, t reflect.Type) writer {
 		for all := v.MapRange(); all.Next(); {
 			key.SetIterKey(all)
 			value.SetIterValue(all)
+			if err := checkText(ctx, key.String()); err != nil {
+				return nil, err
+			}
 			from := len(dst)
 			if dst, err = write(ctx, appendString(dst, key.String()), value, depth); err != nil {
 				return nil, err
@@ -398,9 +405,9 @@ func (p *planner) unionWriter(n *node, t reflect.Type) (writer, error) {
 			}
 			out, err = o.write(ctx, dst, v, depth)
 			if err == nil {
-				twins.check(ctx, o.node, out, v, depth)
+				return out, twins.check(ctx, o.node, out, v, depth)
 			}
-			if err == nil || errors.Is(err, errDeep) {
+			if errors.Is(err, errDeep) {
 				break
 			}
 		}
@@ -482,8 +489,7 @@ func (p *planner) mapInUnion(n *node, t reflect.Type, options []option) writer {
 				}
 			}
 			if taken != nil {
-				twins.check(ctx, taken, out, v, depth)
-				return out, nil
+				return out, twins.check(ctx, taken, out, v, depth)
 			}
 		}
 		return nil, err

@@ -7,8 +7,13 @@
 //
 //	MicroTimestamp, Date, Decimal=2, …  the column's type, for events without a schema
 //	optional                            the field is zero in events from before the column was added
+//	omitzero                            NULL is read as zero
 //	default                             the column's default stands for itself, and not for NULL
 //	short                               the array is never stored apart (TOAST), so NULL stands for itself
+//
+// A value that may stand for another is a bad record until a word settles it. Events without a schema do not show the
+// defaults, so they fail the job unless some field has the word default. In such events, give each string field the
+// word String, since text such as "blue" may be a decimal in base64.
 package debezium
 
 import (

@@ -29,6 +29,11 @@ func column[V any](t *testing.T, schema, value string) string {
 	return decode[struct{ V V }](t, `{"schema":{"fields":[{"field":"after","fields":[{"field":"v",`+schema+`}]}]},"payload":{"op":"c","after":{"v":`+value+`}}}`)
 }
 
+// keepsNulls declares that the converter writes no defaults.
+type keepsNulls[V any] struct {
+	V V `debezium:"default"`
+}
+
 func TestColumns(t *testing.T) {
 	named := func(name string) string { return `"type":"int64","name":"io.debezium.time.` + name + `"` }
 	decimal := func(scale string) string {
@@ -51,10 +56,12 @@ func TestColumns(t *testing.T) {
 		{column[int8](t, `"type":"int32"`, "300"), "out of range"},
 		{column[int64](t, `"type":"int64"`, "9007199254740993"), "{9007199254740993}"},
 		{column[*float64](t, `"type":"double","optional":true,"default":1.0`, "1"), "the column's default"},
-		{decode[struct{ V *big.Rat }](t, `{"op":"c","after":{"v":"1234"}}`), "has no schema"},
-		{decode[struct{ UserID, HTTPCode int }](t, `{"op":"r","after":{"user_id":1,"http_code":2}}`), "{1 2}"},
+		{decode[keepsNulls[*big.Rat]](t, `{"op":"c","after":{"v":"1234"}}`), "has no schema"},
 		{decode[struct {
-			V int `debezium:"optional"`
+			UserID, HTTPCode int `debezium:"default"`
+		}](t, `{"op":"r","after":{"user_id":1,"http_code":2}}`), "{1 2}"},
+		{decode[struct {
+			V int `debezium:"optional,default"`
 			W int `db:"-"`
 		}](t, `{"op":"r","after":{}}`), "{0 0}"},
 		{decode[struct {
@@ -62,9 +69,9 @@ func TestColumns(t *testing.T) {
 		}](t, ""), "Decimal=SCALE"},
 		{decode[struct{ V int }](t, `{"v":1}`), "ExtractNewRecordState"},
 		{decode[struct{ V int }](t, "\x00\x00\x00\x00\x01"), "avro.Debezium"},
-		{decode[struct{ V []float64 }](t, `{"op":"u","after":{"v":null}}`), "a large array"},
-		{decode[struct{ V []float64 }](t, `{"op":"u","before":{"v":null},"after":{"v":null}}`), "{[]}"},
-		{decode[struct{ V []string }](t, `{"op":"u","after":{"v":null}}`), "{[]}"},
+		{decode[keepsNulls[[]float64]](t, `{"op":"u","after":{"v":null}}`), "a large array"},
+		{decode[keepsNulls[[]float64]](t, `{"op":"u","before":{"v":null},"after":{"v":null}}`), "{[]}"},
+		{decode[keepsNulls[[]string]](t, `{"op":"u","after":{"v":null}}`), "{[]}"},
 		{decode[int](t, ""), "give a struct"},
 	} {
 		if !strings.Contains(c.got, c.want) {

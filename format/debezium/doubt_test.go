@@ -6,34 +6,24 @@ import (
 	"testing"
 
 	"github.com/askback/askback/format/debezium"
-	"github.com/askback/askback/internal/connector/source/reading"
+	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/testkit/must"
 )
 
-// warned is a task that keeps its warnings.
-type warned struct {
-	reading.Task
-	all *[]string
-}
-
-func (w warned) Warn(what string, cause error) { *w.all = append(*w.all, what+": "+cause.Error()) }
-
-// warnings returns those of an event that is decoded twice.
-func warnings[T any](t *testing.T, event string) (all []string) {
-	ctx := reading.WithTask(t.Context(), warned{reading.TaskOf(t.Context()), &all})
+// refusal returns the error of an event, or "". The log of release 0.4 is replayed without it.
+func refusal[T any](t *testing.T, event string) string {
 	d := must.Get(debezium.JSON[T]().NewDecoder())
-	for range 2 {
-		must.Do(t, d.Decode(ctx, []byte(event), new(debezium.Change[T])))
+	must.Do(t, d.Decode(rules.NewContext(t.Context(), rules.Eighth), []byte(event), new(debezium.Change[T])))
+	if err := d.Decode(t.Context(), []byte(event), new(debezium.Change[T])); err != nil {
+		return err.Error()
 	}
-	return all
+	return ""
 }
 
-func TestWarnsOfDoubtfulValues(t *testing.T) {
+func TestRefusesDoubtfulValues(t *testing.T) {
 	type (
-		// keepsNulls declares that the converter writes no defaults.
-		keepsNulls[V any] struct {
-			ID int `debezium:"default"`
-			V  V
+		omitting struct {
+			V int `debezium:"default,omitzero"`
 		}
 		tagged struct {
 			V string `debezium:"default,String"`
@@ -46,25 +36,27 @@ func TestWarnsOfDoubtfulValues(t *testing.T) {
 	}
 	const nullable = `"optional":true,"default":"blue"`
 	for i, c := range []struct {
-		got  []string
+		got  string
 		want string
 	}{
-		{warnings[struct{ V int }](t, bare("1")), "have no schema"},
-		{warnings[keepsNulls[int]](t, bare("1")), ""},
-		{warnings[keepsNulls[string]](t, bare(`"AMg="`)), "in base64"},
-		{warnings[keepsNulls[sql.Null[string]]](t, bare(`"AMg="`)), "in base64"},
-		{warnings[keepsNulls[[]*string]](t, bare(`["a","AMg="]`)), "in base64"},
-		{warnings[keepsNulls[string]](t, bare(`"a text"`)), ""},
-		{warnings[tagged](t, bare(`"AMg="`)), ""},
-		{warnings[keepsNulls[[]int]](t, bare("null")), "smallint[]"},
-		{warnings[keepsNulls[[]int]](t, bare("[1]")), ""},
-		{warnings[struct{ V string }](t, described(nullable, `"blue"`)), "also writes for NULL"},
-		{warnings[struct{ V string }](t, described(nullable, `"gray"`)), ""},
-		{warnings[struct{ V string }](t, described(`"default":"blue"`, `"blue"`)), ""},
-		{warnings[tagged](t, described(nullable, `"blue"`)), ""},
+		{refusal[struct{ V int }](t, bare("1")), "have no schema"},
+		{refusal[keepsNulls[int]](t, bare("1")), ""},
+		{refusal[keepsNulls[string]](t, bare(`"AMg="`)), "in base64"},
+		{refusal[keepsNulls[sql.Null[string]]](t, bare(`"AMg="`)), "in base64"},
+		{refusal[keepsNulls[[]*string]](t, bare(`["a","AMg="]`)), "in base64"},
+		{refusal[keepsNulls[string]](t, bare(`"a text"`)), ""},
+		{refusal[omitting](t, bare("null")), ""},
+		{refusal[keepsNulls[struct{ N int }]](t, bare(`"{\"n\":null}"`)), "field N: it is NULL"},
+		{refusal[tagged](t, bare(`"AMg="`)), ""},
+		{refusal[keepsNulls[[]int]](t, bare("null")), "smallint[]"},
+		{refusal[keepsNulls[[]int]](t, bare("[1]")), ""},
+		{refusal[struct{ V string }](t, described(nullable, `"blue"`)), "also writes for NULL"},
+		{refusal[struct{ V string }](t, described(nullable, `"gray"`)), ""},
+		{refusal[struct{ V string }](t, described(`"default":"blue"`, `"blue"`)), ""},
+		{refusal[tagged](t, described(nullable, `"blue"`)), ""},
 	} {
-		if len(c.got) != min(len(c.want), 1) || !strings.Contains(strings.Join(c.got, ""), c.want) {
-			t.Errorf("case %d: the warnings are %q, want %q", i, c.got, c.want)
+		if (c.got == "") != (c.want == "") || !strings.Contains(c.got, c.want) {
+			t.Errorf("case %d: got %q, want %q", i, c.got, c.want)
 		}
 	}
 }

@@ -53,23 +53,21 @@ func TestDurationKeepsTheUnitOfItsFile(t *testing.T) {
 	wantError(t, err, "make that time.Duration")
 }
 
-// A damaged note never keeps a file from being read. If a unit may be lost by it, the source warns.
+// A damaged note never keeps a file from being read. The tag then gives the unit.
 func TestDamagedArrowSchema(t *testing.T) {
 	var note []byte
 	withFooter(ofPolars, func(m *meta.FileMetaData) {
 		note = must.Get(base64.StdEncoding.DecodeString(m.KeyValueMetadata[0].Value))
 	})
-	readWith := func(note []byte) (time.Duration, string) {
-		var told warnings
+	readWith := func(note []byte) time.Duration {
 		file := withFooter(ofPolars, func(m *meta.FileMetaData) {
 			m.KeyValueMetadata[0].Value = base64.StdEncoding.EncodeToString(note)
 		})
-		return must.Get(readIn[inNanos](reading.WithTask(t.Context(), &told), file))[0].Took, told.text
+		return must.Get(readIn[inNanos](t.Context(), file))[0].Took
 	}
 	for i := range note {
-		took, told := readWith(note[:i])
-		if (took == 90*time.Second) == strings.Contains(told, "ARROW:schema") {
-			t.Errorf("%d bytes of the note give %v and the warning %q", i, took, told)
+		if took := readWith(note[:i]); took != 90*time.Second && took != 90*time.Millisecond {
+			t.Errorf("%d bytes of the note give %v", i, took)
 		}
 		for _, b := range []byte{0, 0x7f, 0xff} {
 			changed := slices.Clone(note)
@@ -132,23 +130,24 @@ func TestBareDurationsOfTwoUnits(t *testing.T) {
 	type bare struct{ Took int64 }
 	const both = "field took gets bare values, and was written both as microseconds and as milliseconds"
 	for want, told := range map[string][]string{
-		both: {warningsOf[bare](t, ofPolars, inMillis), warningsOf[map[string]any](t, ofPolars, inMillis)},
-		"":   {warningsOf[bare](t, ofPolars, ofPolars), warningsOf[inNanos](t, ofPolars, inMillis)},
+		both: {errorOf[bare](t, ofPolars, inMillis), errorOf[map[string]any](t, ofPolars, inMillis)},
+		"":   {errorOf[bare](t, ofPolars, ofPolars), errorOf[inNanos](t, ofPolars, inMillis)},
 	} {
 		for _, text := range told {
 			if !strings.Contains(text, want) || want == "" && text != "" {
-				t.Errorf("the warnings are %q, want %q", text, want)
+				t.Errorf("the error is %q, want %q", text, want)
 			}
 		}
 	}
 }
 
-// warningsOf reads files in one task, each by a new format.
-func warningsOf[T any](t *testing.T, files ...[]byte) string {
-	var told warnings
-	ctx := reading.WithUnits(reading.WithTask(t.Context(), &told), "in", new(reading.Units))
+// errorOf reads files in one task, each by a new format.
+func errorOf[T any](t *testing.T, files ...[]byte) string {
+	ctx := reading.WithUnits(t.Context(), "in", new(reading.Units))
 	for _, file := range files {
-		must.Get(readIn[T](ctx, file))
+		if _, err := readIn[T](ctx, file); err != nil {
+			return err.Error()
+		}
 	}
-	return told.text
+	return ""
 }

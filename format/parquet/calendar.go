@@ -1,14 +1,10 @@
 package parquet
 
 import (
-	"context"
-	"errors"
-	"fmt"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/operator/timeline"
 )
 
@@ -98,19 +94,20 @@ func (n *node) rebased(seconds int64) int64 {
 	return time.Date(int(year), 3, 1+int(days), 0, 0, int(clock), 0, time.UTC).Unix()
 }
 
-// warnOfDates tells of the columns in which the last row has had a doubtful time, and then looks at them no more.
-func (d *decoder) warnOfDates(ctx context.Context) {
-	for i, n := range d.dated {
-		if n == nil || !n.doubtful {
-			continue
+// checkDates refuses the last row if it has had a time whose calendar or zone the file does not prove.
+func (d *decoder) checkDates() (err error) {
+	for _, n := range d.dated {
+		switch {
+		case !n.doubtful || d.assumesCalendar || err != nil:
+		case n.calendar == julianInAZone:
+			err = n.errorf("the time is before 1900, and Spark has written it in its legacy way, by a zone that is not " +
+				"known: write the file again with the rebase mode CORRECTED, " +
+				"or give parquet.AssumeCalendar() if Spark ran in UTC")
+		default:
+			err = n.errorf("the time is so early that older programs in Java, such as Hive, shift it, and " +
+				"the file does not prove its calendar: give parquet.AssumeCalendar() if its writer keeps to Parquet's")
 		}
-		cause := "it is read as Parquet prescribes. But the file does not prove that its writer has kept to that, and older programs in Java, such as Hive, " +
-			"are off by days before October 1582, and by minutes before 1900: compare a value with what the writer shows"
-		if n.calendar == julianInAZone {
-			cause = "it is before 1900, and Spark has written it in its legacy way. It is read as if Spark had run in UTC: in another zone it is off by minutes or hours, " +
-				"and in rare cases by days. Write the file again in that zone, with Spark 3.1 or later and the rebase mode CORRECTED"
-		}
-		d.dated[i] = nil
-		reading.WarnOnce(ctx, fmt.Sprintf("a time in the Parquet column %.200s may be off", n.path), errors.New(cause))
+		n.doubtful = false
 	}
+	return err
 }

@@ -112,7 +112,6 @@ func unitOf(n *node, f *field) int {
 
 // hasUnit reports whether the file or the tag gives a bare integer the unit of a time or a duration.
 func (n *node) hasUnit(f *field, of measure) bool {
-	n.guessed = n.count.measure == ofUnknown
 	return n.count.measure == of || f.kind == "duration" || f.kind == "timestamp"
 }
 

@@ -34,11 +34,14 @@ func (d *decoder) preferColumns(root *node) {
 	}
 }
 
-func (d *decoder) fillFromFolders(ctx context.Context, v reflect.Value) {
+func (d *decoder) fillFromFolders(ctx context.Context, v reflect.Value) error {
 	for _, c := range d.folders {
-		c.Set(ctx, v)
+		if err := c.Set(ctx, v); err != nil {
+			return err
+		}
 	}
 	for name, value := range d.entries {
 		v.Interface().(map[string]any)[name] = value
 	}
+	return nil
 }

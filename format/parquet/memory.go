@@ -8,7 +8,7 @@ import (
 	"github.com/askback/askback/internal/base/sizes"
 )
 
-// This file has the bounds within which a file is read. docs/connect/parquet.md states them.
+// This file has the bounds within which a file is read. The comment of the package states them.
 
 // The bytes that one file may hold: its footer, and a page and the dictionary of each column.
 const (

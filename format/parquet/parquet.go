@@ -1,5 +1,14 @@
 // Package parquet is the format of Apache Parquet files, for the sources and sinks of files and of object stores. The
-// manual is docs/connect/parquet.md.
+// manual is docs/connect/formats.md.
+//
+// # Limits
+//
+// A source decodes all columns, and a restarted task decodes its current file again from the start. For each open file
+// it holds the footer, and one page and the dictionary of each column. These get half of Go's memory limit, or without
+// one a third of the machine's memory: at least 128 MiB, and at most 1 GiB plus 16 times the size of the file. A footer
+// may have 128 MiB, and a row 64 MiB. Encrypted files, the codec LZO and the encoding ALP are refused.
+//
+// # Design
 //
 // Sources and sinks handle one record at a time, and Parquet stores columns. So a row form of our own stands between
 // the two. It begins with a header that has the schema; see rows.go.
@@ -18,6 +27,7 @@ import (
 	"github.com/askback/askback/format"
 	"github.com/askback/askback/format/internal/framing"
 	"github.com/askback/askback/internal/connector/source/reading"
+	"github.com/askback/askback/internal/row"
 )
 
 // Format returns the format of Parquet files whose rows are values of the struct T. It is for files, not for messages.
@@ -31,8 +41,16 @@ import (
 //	decimal(18,2)                                         precision and scale; an integer then counts hundredths
 //	uuid                                                  a [16]byte is a UUID
 //	optional                                              a file that is read may lack the column
+//	omitzero, omitempty                                   NULL is read as zero
 //
-// A source goes by the file's own unit, if the file has one. It can also read rows into a map[string]any.
+// A struct is a group, a slice a LIST and a map a MAP; a nil slice or map is written as an empty one. A type with
+// MarshalText, and a decimal.Decimal without the option decimal, is a STRING. No number is rounded.
+//
+// A source goes by the file's own unit, if the file has one, also in its ARROW:schema. A timestamp without a zone
+// counts as UTC. A source can also read rows into a map[string]any, where a DECIMAL or a UUID is a string.
+//
+// A file in a folder such as country=DE leaves out its column country, as pandas and pyarrow demand. pandas and polars
+// take a folder of digits for a number, so give the folder another name than a column of postcodes.
 func Format[T any](opts ...Option) format.Format[T] {
 	f := &typed[T]{options: options{compression: "snappy", groupBytes: 64 << 20}}
 	for _, opt := range opts {
@@ -41,12 +59,14 @@ func Format[T any](opts ...Option) format.Format[T] {
 	return f
 }
 
-// An Option changes how files are written. A source needs none.
+// An Option changes how files are written or read.
 type Option func(*options)
 
 type options struct {
 	compression string
 	groupBytes  int
+
+	assumesCalendar bool
 }
 
 // Compression sets the codec of the columns: "snappy" (the default), "zstd", "gzip", "lz4", "brotli" or "none".
@@ -55,6 +75,12 @@ func Compression(codec string) Option { return func(o *options) { o.compression 
 // RowGroupBytes ends a row group when its rows have n bytes as they are staged: from 1 MiB to 1 GiB, by default 64 MiB.
 // A sink holds one row group in memory while it makes a file.
 func RowGroupBytes(n int) Option { return func(o *options) { o.groupBytes = n } }
+
+// AssumeCalendar lets a source read a timestamp before 1900, or a date before October 1582, from a file that a Java
+// program has written without stating its calendar or zone. Such a row is otherwise a bad record, since older programs
+// shift these times by minutes or days. The source then takes the calendar that Parquet prescribes, and for Spark's
+// mode LEGACY the zone UTC.
+func AssumeCalendar() Option { return func(o *options) { o.assumesCalendar = true } }
 
 func (o options) check() error {
 	if codecs[o.compression] == nil {
@@ -108,8 +134,8 @@ func (f *typed[T]) NewDecoder() (format.Decoder[T], error) {
 	if err != nil {
 		return nil, fmt.Errorf("%v cannot be read from Parquet: %w", reflect.TypeFor[T](), err)
 	}
-	lost := reading.LossOf(of.t, "read from Parquet", lostFields(of.t, false))
-	return typedDecoder[T]{&decoder{of: of, lost: lost, units: &f.units}}, nil
+	lost := row.Lost(of.t, "read from Parquet", lostFields(of.t, false))
+	return typedDecoder[T]{&decoder{of: of, lost: lost, units: &f.units, assumesCalendar: f.assumesCalendar}}, nil
 }
 
 type typedDecoder[T any] struct{ *decoder }

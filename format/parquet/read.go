@@ -25,8 +25,10 @@ type decoder struct {
 	of    *field
 	read  reader // nil before the header
 	row   stored.Reader
-	lost  reading.Loss
+	lost  error          // why the type is refused
 	units *reading.Units // of the format
+
+	assumesCalendar bool
 
 	folders []*folders.Column // see folder.go
 	entries map[string]any    // likewise, for a row that is a map
@@ -65,25 +67,28 @@ func (d *decoder) decode(ctx context.Context, record []byte, v reflect.Value) er
 		return bolt.Permanent(errWhole)
 	}
 	if d.leaves != nil {
-		d.begin(ctx)
+		if err := d.begin(ctx); err != nil {
+			return bolt.Permanent(err)
+		}
 	}
 	d.row = stored.Reader{B: record}
 	d.allowance = sizes.AllowanceFor(len(record))
 	v.SetZero()
 	err := d.read(&d.row, v)
 	if err == nil {
-		d.fillFromFolders(ctx, v)
+		err = d.fillFromFolders(ctx, v)
 	}
-	if d.warnOfDates(ctx); err != nil || d.row.Done() {
+	if err = cmp.Or(err, row.Refuse(ctx, d.checkDates())); err != nil || d.row.Done() {
 		return err
 	}
 	return errRow
 }
 
 // begin precedes the first row. Only now the task is known, and its rules.
-func (d *decoder) begin(ctx context.Context) {
-	d.lost.Tell(ctx)
-	d.noteUnits(ctx, d.root, "")
+func (d *decoder) begin(ctx context.Context) error {
+	if err := cmp.Or(row.Refuse(ctx, d.lost), d.noteUnits(ctx, d.root, "")); err != nil {
+		return err
+	}
 	leaves := d.leaves
 	d.leaves = nil
 	if rules.FromContext(ctx).ParquetTagsGiveUnits() {
@@ -95,29 +100,25 @@ func (d *decoder) begin(ctx context.Context) {
 			d.read = read
 		}
 	}
-	for _, n := range leaves {
-		if n.guessed {
-			reading.WarnOnce(ctx, fmt.Sprintf("the Parquet column %.200s is read in the unit of its tag", n.path),
-				errors.New("the file's ARROW:schema may name another unit, but is damaged: write the file again"))
-		}
-	}
+	return nil
 }
 
 // noteUnits tells the units of the columns below a node whose times or durations are read as bare numbers. The path has
 // the names of the fields, since files may spell a column in several ways.
-func (d *decoder) noteUnits(ctx context.Context, n *node, path string) {
+func (d *decoder) noteUnits(ctx context.Context, n *node, path string) (err error) {
 	if n.bare && (n.count.measure == ofSpan || n.count.measure == ofInstant) {
 		unit := [...]string{"seconds", "milliseconds", "microseconds", "nanoseconds"}[n.count.digits/3]
 		bare := reading.Bare{Type: d.of.t.Name(), Path: path, Name: n.path, Unit: unit}
-		d.units.Note(ctx, bare, "read it into a field of type "+n.advice()+", which converts each")
+		err = d.units.Note(ctx, bare, "read it into a field of type "+n.advice()+", which converts each")
 	}
 	for _, part := range n.fields {
 		if n.physical == physList {
-			d.noteUnits(ctx, part, path)
+			err = cmp.Or(err, d.noteUnits(ctx, part, path))
 		} else {
-			d.noteUnits(ctx, part, path+"."+cmp.Or(part.field, part.name))
+			err = cmp.Or(err, d.noteUnits(ctx, part, path+"."+cmp.Or(part.field, part.name)))
 		}
 	}
+	return err
 }
 
 func (n *node) errorf(format string, args ...any) error {
@@ -129,7 +130,7 @@ func planReader(n *node, f *field) (reader, error) {
 	if !n.optional {
 		return read, err
 	}
-	nillable := slices.Contains([]class{isPointer, isList, isMap, isAny, isBytes}, f.class)
+	nillable := f.omits || slices.Contains([]class{isPointer, isList, isMap, isAny, isBytes}, f.class)
 	remedy := fmt.Sprintf("make the field %s a pointer", f.path)
 	if f.isKey {
 		remedy = "read the map into a slice of structs, with a pointer for the key"

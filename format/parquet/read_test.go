@@ -38,8 +38,8 @@ type anyRow = map[string]any
 // read does what a source does with a file, up to the first error.
 func read[T any](file []byte) ([]T, error) { return readIn[T](context.Background(), file) }
 
-func readIn[T any](ctx context.Context, file []byte) (rows []T, err error) {
-	d, err := parquet.Format[T]().NewDecoder()
+func readIn[T any](ctx context.Context, file []byte, options ...parquet.Option) (rows []T, err error) {
+	d, err := parquet.Format[T](options...).NewDecoder()
 	if err != nil {
 		return nil, err
 	}

@@ -86,7 +86,6 @@ type node struct {
 
 	zoneless bool // a timestamp, in a footer
 	doubtful bool // see rebased
-	guessed  bool // a tag gives its unit, and the file may have meant another
 
 	allowance *sizes.Allowance // of the row that is being decoded; all nodes of a decoder share it
 }
@@ -167,7 +166,7 @@ func parseHeader(text []byte, atEnd bool) (h header, size int, err error) {
 		return h, -1, nil
 	}
 	r := stored.Reader{B: body}
-	h.options = options{string(r.Text()), int(r.Uvarint())}
+	h.options = options{compression: string(r.Text()), groupBytes: int(r.Uvarint())}
 	if h.root = parseNode(&r, 0); !r.Done() || h.root.physical != physGroup {
 		return h, 0, errNoHeader
 	}

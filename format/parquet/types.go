@@ -61,6 +61,7 @@ type field struct {
 type tag struct {
 	name             string
 	optional         bool
+	omits            bool   // NULL is read as zero
 	option           string // the other one as it is written, if any
 	kind             string // its first word
 	precision, scale int
@@ -223,8 +224,12 @@ func parseTag(text string) (t tag, err error) {
 			t.optional = true
 			continue
 		}
+		if row.IsOmit(option) {
+			t.omits = true
+			continue
+		}
 		if !validOption.MatchString(option) || t.option != "" {
-			return t, fmt.Errorf("its tag has the option %q: give optional, and at most one of date, uuid, decimal(PRECISION,SCALE), "+
+			return t, fmt.Errorf("its tag has the option %q: give optional, omitzero, and at most one of date, uuid, decimal(PRECISION,SCALE), "+
 				"timestamp-UNIT and duration-UNIT, where UNIT is millis, micros or nanos", option)
 		}
 		kind, unit, _ := strings.Cut(option, "-")

@@ -15,9 +15,9 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/codec"
-	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/row"
 	"github.com/askback/askback/internal/stored"
 )
@@ -27,9 +27,8 @@ type encoder struct {
 	rowFile
 	header []byte
 	write  writer
-	text   []byte   // of the value at hand
-	cut    []*field // those whose times have lost digits without their tags' word, and that are yet to be told
-	lost   reading.Loss
+	text   []byte // of the value at hand
+	lost   error  // why the type is refused
 }
 
 // A writer appends a value, which is addressable.
@@ -44,7 +43,7 @@ func newEncoder(t reflect.Type, o options) (*encoder, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%v cannot be written as Parquet: %w", t, err)
 	}
-	e.lost = reading.LossOf(t, "written as Parquet", lostFields(t, true))
+	e.lost = row.Lost(t, "written as Parquet", lostFields(t, true))
 	e.header = header{o, root}.append(nil)
 	return e, o.check()
 }
@@ -53,19 +52,15 @@ func newEncoder(t reflect.Type, o options) (*encoder, error) {
 func (e *encoder) AppendHeader(dst []byte) []byte { return append(dst, e.header...) }
 
 func (e *encoder) append(ctx context.Context, dst []byte, v reflect.Value) ([]byte, error) {
-	e.lost.Tell(ctx)
+	if err := row.Refuse(ctx, e.lost); err != nil {
+		return dst, bolt.Permanent(err)
+	}
 	out, err := e.write(dst, v)
 	if err != nil {
 		return dst, err
 	} else if err := sizes.Limit(sizes.MaxRecord).Check(len(out) - len(dst)); err != nil {
 		return dst, err
 	}
-	for _, f := range e.cut {
-		const remedy = "choose its unit with the tag `parquet:\"%s,timestamp-micros\"`, or timestamp-nanos"
-		reading.WarnOnce(ctx, fmt.Sprintf("the time %s is cut to microseconds in Parquet", f.path),
-			fmt.Errorf("it has nanoseconds: "+remedy, f.name))
-	}
-	e.cut = nil
 	return out, nil
 }
 
@@ -259,16 +254,11 @@ func (e *encoder) planTime(f *field, n *node) writer {
 	n.physical, n.logical, n.scale = physInt64, asTimestamp, cmp.Or(f.scale, 6)
 	perSecond, nanos := tens[n.scale], int32(tens[9-n.scale])
 	limit := math.MaxInt64 / perSecond
-	watched := f.kind == ""
 	return func(dst []byte, v reflect.Value) ([]byte, error) {
 		t := row.TimeAt(v)
 		seconds, part := t.Unix(), int32(t.Nanosecond())
 		if seconds >= limit || seconds < -limit {
 			return dst, f.errorf("%v is beyond the range of its unit: choose a coarser one, or write a nil pointer", *t)
-		}
-		if watched && part%1000 != 0 {
-			watched = false
-			e.cut = append(e.cut, f)
 		}
 		return binary.AppendVarint(dst, seconds*perSecond+int64(part/nanos)), nil
 	}

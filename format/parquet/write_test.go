@@ -20,7 +20,6 @@ import (
 	meta "github.com/parquet-go/parquet-go/format"
 
 	"github.com/askback/askback/format/parquet"
-	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/stored"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/pydata"
@@ -198,19 +197,20 @@ func TestUnfitValues(t *testing.T) {
 	wantError(t, appendError(t, struct{ M map[time.Time]int }{map[time.Time]int{time.Unix(0, 1): 1, time.Unix(0, 2): 2}}), "field M", "two of its keys")
 }
 
-func TestEachCutTimeIsTold(t *testing.T) {
+func TestTimeTakesTheUnitOfItsColumn(t *testing.T) {
+	got := must.Get(read[one[time.Time]](pack(t, []one[time.Time]{{time.Unix(0, 1001)}})))
+	if got[0].V.UnixNano() != 1000 {
+		t.Errorf("got %v", got)
+	}
+}
+
+func TestOmitzeroReadsNullAsZero(t *testing.T) {
 	type row struct {
-		First, Second, Whole time.Time
-		Declared             time.Time `parquet:",timestamp-millis"`
+		V int `parquet:",omitzero"`
 	}
-	var told warnings
-	ctx, e := reading.WithTask(t.Context(), &told), must.Get(parquet.Format[row]().NewEncoder())
-	fine := time.Unix(0, 1)
-	for _, v := range []row{{First: fine, Declared: fine}, {First: fine, Second: fine}} {
-		must.Get(e.Append(ctx, nil, &v))
-	}
-	if strings.Count(told.text, "is cut") != 2 || !strings.Contains(told.text, "time Second") {
-		t.Errorf("the warnings are %q", told.text)
+	got := must.Get(read[row](pack(t, []one[*int]{{nil}, {new(7)}})))
+	if got[0].V != 0 || got[1].V != 7 {
+		t.Errorf("got %v", got)
 	}
 }
 

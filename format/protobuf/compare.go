@@ -2,7 +2,6 @@ package protobuf
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -23,7 +22,7 @@ type comparison struct {
 	file    *outline
 	lacks   bool // the schema lacks a field of the message, or has it under another name
 	limits  limits
-	renamed error
+	renamed bool   // a field has another name in the schema
 	prefix  []byte // what the records of a sink begin with
 }
 
@@ -82,7 +81,7 @@ func (c *comparison) field(o *outline, f *field, own protoreflect.FieldDescripto
 		}
 		return nil
 	case namesake == nil:
-		c.renamed = errors.Join(c.renamed, fmt.Errorf("field %s has the number of %s in the schema: if they are not the same, generate the message anew", own.FullName(), f.name))
+		c.renamed = true
 	}
 	mine, theirs := own.Kind().String(), f.typ
 	if own.Message() != nil {

@@ -16,7 +16,6 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/format"
 	"github.com/askback/askback/format/protobuf"
-	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/testkit/must"
 )
@@ -139,21 +138,13 @@ func TestNestedTypesAreCompared(t *testing.T) {
 	}
 }
 
-type warnings struct {
-	reading.Task
-	all string
-}
-
-func (w *warnings) Warn(_ string, cause error) { w.all += cause.Error() }
-
-func TestRenamedFieldWarns(t *testing.T) {
-	w := &warnings{}
-	ctx := reading.WithTask(t.Context(), w)
+func TestRenamedFieldMatchesByNumber(t *testing.T) {
+	ctx := t.Context()
 	f := protobuf.Registered[*timestamppb.Timestamp](versions(t, sr.Schema{Schema: "message Timestamp { int64 epoch = 1; int32 nanos = 2; }"}))
 	v := &timestamppb.Timestamp{Seconds: 7}
 	record := must.Get(must.Get(f.NewEncoder()).Append(ctx, nil, &v))
-	if err := must.Get(f.NewDecoder()).Decode(ctx, record, &v); v.Seconds != 7 || err != nil || strings.Count(w.all, "seconds has the number of epoch") != 2 {
-		t.Errorf("%v, %v, with the warnings %q", v, err, w.all)
+	if err := must.Get(f.NewDecoder()).Decode(ctx, record, &v); v.Seconds != 7 || err != nil {
+		t.Errorf("%v, %v", v, err)
 	}
 }
 

@@ -1,5 +1,5 @@
 // Package protobuf is the format of Protobuf messages, plain or in the wire format of a schema
-// registry. The manual is docs/connect/schemas.md.
+// registry. The manual is docs/connect/formats.md.
 //
 // The type of the values is a pointer to a generated message, such as *shoppb.Order. In a file each
 // message follows its length as a varint, as package protodelim and Java's writeDelimitedTo write it.
@@ -36,6 +36,10 @@ func Plain[T proto.Message]() format.Format[T] { return newFormat[T](nil) }
 // A source refuses a message with another name than T's, packages aside, or with fields that T would
 // misread. A sink writes the id of the newest schema of r.Subject that describes T. It
 // never registers one.
+//
+// Fields match by number, at every depth, and may have other names. A field or an enum value whose name has another
+// number does not fit, nor does one of another type. Integers of different widths or signs fit, and a number that
+// would overflow is refused. So is a value that sets a field which the sink's schema lacks.
 func Registered[T proto.Message](r format.Registry) format.Format[T] { return newFormat[T](&r) }
 
 func newFormat[T proto.Message](r *format.Registry) format.Format[T] {
@@ -122,7 +126,7 @@ func (f *coder) resolve(ctx context.Context, id registry.Key) (*comparison, erro
 		}
 		return nil, f.registry.Foreign(ctx, id, found, names, fmt.Errorf("it cannot be read as %v: %w", f.values, err))
 	}
-	if registry.Warn(ctx, c.renamed); rules.FromContext(ctx).ResolvesWholeSchemas() {
+	if rules.FromContext(ctx).ResolvesWholeSchemas() {
 		return c, nil
 	}
 	return c, f.registry.CheckReading(ctx, id, found, c.lacks, func(string) bool { return true }) // unknown fields are kept
@@ -134,11 +138,10 @@ func (f *coder) findTarget(ctx context.Context, _ registry.Key) (*comparison, er
 	found, err := f.registry.Newest(ctx, func(s registry.Schema) (bool, error) {
 		c, err := f.compare(ctx, s, true)
 		all[s.ID] = c
-		return err == nil && len(c.limits) == 0 && c.renamed == nil, err
+		return err == nil && len(c.limits) == 0 && !c.renamed, err
 	})
 	c := all[found.ID]
 	if err == nil {
-		registry.Warn(ctx, c.renamed)
 		c.prefix, err = new(sr.ConfluentHeader).AppendEncode(nil, found.ID, c.file.indexes(f.name))
 	}
 	return c, err

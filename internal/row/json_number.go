@@ -3,6 +3,7 @@ package row
 import (
 	"bytes"
 	"encoding/json"
+	"math"
 	"reflect"
 	"strconv"
 	"strings"
@@ -105,4 +106,48 @@ func keeps(x float64, number string, whole bool) bool {
 	}
 	exact, err := decimal.Parse(number)
 	return err == nil && exact.Equal(decimal.MustParse(strconv.FormatFloat(x, 'e', -1, 64)))
+}
+
+// Rounds reports whether the text has a long integer, and v an any that cannot hold one.
+func Rounds(text []byte, v reflect.Value) bool {
+	digit := func(i int) bool { return 0 <= i && i < len(text) && text[i]-'0' < 10 }
+	for i := 15; i < len(text); i += 16 { // 2^53 has 16 digits
+		from := i
+		for digit(i) {
+			i++
+		}
+		for from < i && digit(from-1) {
+			from--
+		}
+		if i-from >= 16 && (from == 0 || text[from-1] != '.' && text[from-1] != '"') {
+			return holdsLarge(v)
+		}
+	}
+	return false
+}
+
+// holdsLarge reports whether an any within v has a number at which a float64 skips integers.
+func holdsLarge(v reflect.Value) (found bool) {
+	switch v.Kind() {
+	case reflect.Interface, reflect.Pointer:
+		inner := v.Elem()
+		large := v.Kind() == reflect.Interface && inner.CanFloat() && math.Abs(inner.Float()) >= 1<<53
+		return large || holdsLarge(inner)
+	case reflect.Struct:
+		if Has(v.Type(), jsonReaders...) { // its method may have made a cycle
+			return false
+		}
+		for i := 0; i < v.NumField() && !found; i++ {
+			found = holdsLarge(v.Field(i))
+		}
+	case reflect.Slice, reflect.Array:
+		for i := 0; i < v.Len() && !found; i++ {
+			found = holdsLarge(v.Index(i))
+		}
+	case reflect.Map:
+		for entries := v.MapRange(); !found && entries.Next(); {
+			found = holdsLarge(entries.Value())
+		}
+	}
+	return found
 }

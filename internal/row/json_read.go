@@ -17,6 +17,7 @@ type JSONReader struct {
 	HasAny bool
 
 	of      reflect.Type
+	shape   *jsonShape
 	members map[reflect.Type][]JSONMember // of each struct within it
 	aliases [][]byte                      // of those members, in quotes
 	lenient bool                          // Mend may help with a text that encoding/json refuses
@@ -36,6 +37,7 @@ func ReadInJSON(t reflect.Type) *JSONReader {
 
 func newJSONReader(t reflect.Type) *JSONReader {
 	r := &JSONReader{Type: twins{jsonReaders}.of(t, nil), of: t, members: map[reflect.Type][]JSONMember{}}
+	r.shape = jsonShapeOf(t, map[reflect.Type]*jsonShape{})
 	Contains(t, func(part reflect.Type) bool {
 		kind := KindOf(part)
 		r.HasAny = r.HasAny || kind == Any

@@ -141,7 +141,7 @@ func (w twins) ofStruct(t reflect.Type, outer []reflect.Type) (twin reflect.Type
 		case f.IsExported():
 			next.Type = w.of(f.Type, outer)
 			differs = differs || next.Type != f.Type
-		case f.Anonymous: // it is lost or odd, and only the type itself shows that to the warnings
+		case f.Anonymous: // it is lost or odd, and only the type itself shows that
 			return nil, false
 		default:
 			next.Name, next.PkgPath = fmt.Sprintf("unexported%d", f.Index[0]), "row"

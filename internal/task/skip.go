@@ -168,4 +168,7 @@ func (d *source) Skips(step, record string, value []byte) bool {
 	return true
 }
 
+// MaySkip implements reading.Task.
+func (d *source) MaySkip() bool { return len(d.cfg.Skips()) > 0 }
+
 func (l *loop) logSkip(name string) { l.warn(l.cfg.Task.Operator.Name, "tuple "+name+" is skipped") }

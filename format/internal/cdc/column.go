@@ -23,7 +23,7 @@ type column struct {
 	declared                  *Schema // by its tag, for events without a schema
 	optional, defaults, short bool
 	checked                   bool   // by checkDocument
-	doubted                   bool   // see warnOfDoubt
+	omits                     bool   // NULL is zero
 	first                     string // of a field without a tag, the name that is sought first; see spell
 }
 
@@ -48,6 +48,8 @@ func columnsOf(t reflect.Type) (all []column, err error) {
 			case word == "":
 			case word == "optional":
 				c.optional = true
+			case row.IsOmit(word):
+				c.omits = true
 			case word == "short":
 				c.short = true
 			case word == "default":
@@ -57,7 +59,7 @@ func columnsOf(t reflect.Type) (all []column, err error) {
 			case units[word] != 0, name == "Decimal" && noScale == nil:
 				c.declared = &Schema{Type: "declared", Name: "io.debezium." + name, Parameters: map[string]string{"scale": scale}}
 			default:
-				return nil, fmt.Errorf("debezium: the tag of field %s has the word %q: choose from optional, default, short, String, Bytes, Decimal=SCALE, %s", f.Name, word, unitNames)
+				return nil, fmt.Errorf("debezium: the tag of field %s has the word %q: choose from optional, omitzero, default, short, String, Bytes, Decimal=SCALE, %s", f.Name, word, unitNames)
 			}
 		}
 		all = append(all, c)
@@ -110,10 +112,13 @@ func (c *column) find(values map[string]any, all []column) (value any, has bool)
 
 // set sets a field to the value of its column.
 func (c *column) set(to reflect.Value, s *Schema, value any) error {
+	if value == nil && c.omits {
+		return nil
+	}
 	if s == unknown {
 		s = c.declared
 	}
-	// A field that cannot hold NULL declares that the column has none.
+	// Dead letters of release 0.4 have this text. For a field that cannot hold NULL, see doubt.
 	if s.Optional && s.Default != nil && !c.defaults && holdsNull(to.Type()) && isDefault(s, value) {
 		return errors.New("it has the column's default, which Kafka Connect also writes for NULL: " +
 			keepNulls + ", and give the field the tag `debezium:\"default\"`")

@@ -3,58 +3,54 @@ package cdc
 import (
 	"context"
 	"errors"
-	"fmt"
 	"reflect"
 	"slices"
 
-	"github.com/askback/askback/internal/connector/source/reading"
+	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/row"
 )
 
-// This file warns of values that may stand for something else, and that released programs have read
-// without an error. A word in the field's tag ends each doubt.
+// This file refuses values that may stand for something else. A word in the field's tag settles each.
 
 const keepNulls = "set the converter's replace.null.with.default=false (for Avro, ignore.default.for.nullables=true)"
 
-// warnWithoutSchema is called for an event without a schema. That does not tell which values are defaults.
-func (d *decoder) warnWithoutSchema(ctx context.Context) {
-	if d.toldBare {
-		return
+// errNoSchema is the error of each event without a schema, which does not tell which values are defaults.
+var errNoSchema = bolt.Permanent(errors.New("debezium: the events have no schema, so NULL may be read as the default " +
+	"of its column: set the converter's schemas.enable=true; or " + keepNulls +
+	", and declare that by the tag `debezium:\"default\"` on any field"))
+
+// checkWithoutSchema is called for an event without a schema.
+func (d *decoder) checkWithoutSchema(ctx context.Context) error {
+	for i := range d.columns {
+		if d.columns[i].defaults { // the setting is one for all columns
+			return nil
+		}
 	}
-	d.toldBare = true
-	if slices.ContainsFunc(d.columns, func(c column) bool { return c.defaults }) { // the setting is one for all columns
-		return
-	}
-	reading.WarnOnce(ctx, "debezium: the events have no schema, so NULL may be read as the default of its column",
-		errors.New("set the converter's schemas.enable=true; or "+keepNulls+
-			", and declare that by the tag `debezium:\"default\"` on any field"))
+	return row.Refuse(ctx, errNoSchema)
 }
 
-// warnOfDoubt warns, once for a column, of a value that was assigned to its field. Omits tells that the
+var (
+	errDefault = errors.New("it has the column's default, which Kafka Connect also writes for NULL: " +
+		"make the column NOT NULL; or " + keepNulls + ", and give the field the tag `debezium:\"default\"`")
+	errSmallints = errors.New("it is NULL, which Debezium also writes for a large smallint[] that has not changed: " +
+		"set the converter's schemas.enable=true, or give the field the tag `debezium:\"short\"`")
+	errBase64 = errors.New("it may be text, or a decimal or bytes in base64: set the converter's " +
+		"schemas.enable=true, or give the field the tag `debezium:\"String\"`, or Bytes, or Decimal=SCALE")
+)
+
+// doubt returns why a value that was assigned to its field may stand for another, or nil. Omits tells that the
 // event may leave large values out.
-func (c *column) warnOfDoubt(ctx context.Context, t reflect.Type, s *Schema, value any, omits bool) {
-	if c.doubted {
-		return
-	}
-	var may, remedy string
+func (c *column) doubt(t reflect.Type, s *Schema, value any, omits bool) error {
 	switch {
 	case s.Optional && s.Default != nil && !c.defaults && isDefault(s, value):
-		may = "has its default, which Kafka Connect also writes for NULL"
-		remedy = "make the column NOT NULL; or " + keepNulls + ", and give field %s the tag `debezium:\"default\"`"
+		return errDefault
 	case s != unknown:
-		return
 	case value == nil && omits && !c.short && holdsSmallints(t):
-		may = "is NULL, which Debezium also writes for a large smallint[] that has not changed"
-		remedy = "set the converter's schemas.enable=true, or give field %s the tag `debezium:\"short\"`"
+		return errSmallints
 	case c.declared == unknown && readsBase64AsText(t, value):
-		may = "is read as text, and may be a decimal or bytes in base64"
-		remedy = "set the converter's schemas.enable=true, or give field %s the tag `debezium:\"String\"`, " +
-			"or Bytes, or Decimal=SCALE"
-	default:
-		return
+		return errBase64
 	}
-	c.doubted = true
-	reading.WarnOnce(ctx, "debezium: column "+c.name+" "+may, fmt.Errorf(remedy, c.field))
+	return nil
 }
 
 // holdsSmallints reports whether a field is one for an array of integers of any size.

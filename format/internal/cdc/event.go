@@ -12,8 +12,9 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/format"
-	"github.com/askback/askback/internal/connector/source/reading"
+	"github.com/askback/askback/internal/row"
 )
 
 // A Schema is one of Kafka Connect, as its JsonConverter writes it. The zero value is an unknown one.
@@ -44,8 +45,8 @@ func (s *Schema) field(name string) *Schema {
 type Reader func(ctx context.Context, id, record []byte) (*Schema, any, error)
 
 // Format returns the format of C, which is the debezium.Change of a type of rows.
-func Format[C any](row reflect.Type, reader func() (Reader, error)) format.Format[C] {
-	return changes[C]{row, reader}
+func Format[C any](of reflect.Type, reader func() (Reader, error)) format.Format[C] {
+	return changes[C]{of, reader}
 }
 
 type changes[C any] struct {
@@ -77,14 +78,14 @@ func (d typed[C]) DecodeWithID(ctx context.Context, id, record []byte, v *C) err
 type decoder struct {
 	columns []column
 	read    Reader
-	lost    reading.Loss
+	lost    error // why the type is refused
 	last    lastEvent
-
-	toldBare bool // see warnWithoutSchema
 }
 
 func (d *decoder) decode(ctx context.Context, id, record []byte, v any) error {
-	d.lost.Tell(ctx)
+	if err := row.Refuse(ctx, d.lost); err != nil {
+		return bolt.Permanent(err)
+	}
 	d.last.envelope = nil
 	schema, value, err := d.read(ctx, id, record)
 	if err != nil {
@@ -104,7 +105,9 @@ func (d *decoder) decode(ctx context.Context, id, record []byte, v any) error {
 	}
 	schema = cmp.Or(schema, unknown).field("after")
 	if schema == unknown {
-		d.warnWithoutSchema(ctx)
+		if err := d.checkWithoutSchema(ctx); err != nil {
+			return err
+		}
 	}
 	omits := op == "u" && envelope["before"] == nil
 	var unchanged []string
@@ -125,12 +128,16 @@ func (d *decoder) decode(ctx context.Context, id, record []byte, v any) error {
 				"and take a new snapshot, or if no row comes near 2 kB, give field %s the tag `debezium:\"short\"`", c.name, c.field)
 		default:
 			err = c.set(field, s, value)
+			if err == nil {
+				t := field.Type()
+				err = row.Refuse(ctx, cmp.Or(c.checkDocument(t, value), c.doubt(t, s, value, omits)))
+			}
 			if err != nil {
 				err = fmt.Errorf("column %s, field %s: %w", c.name, c.field, err)
-				break
 			}
-			c.checkDocument(ctx, field.Type(), value)
-			c.warnOfDoubt(ctx, field.Type(), s, value, omits)
+			if bolt.IsPermanent(err) {
+				return err
+			}
 		}
 		if err != nil {
 			field.SetZero()

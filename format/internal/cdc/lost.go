@@ -1,21 +1,20 @@
 package cdc
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"reflect"
 	"slices"
 
+	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/codec"
-	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/row"
 )
 
-// lossOf returns the warning of the fields of a row that no column can fill.
-func lossOf(t reflect.Type, columns []column) reading.Loss {
+// lossOf returns the reason to refuse a row with fields that no column can fill, or nil.
+func lossOf(t reflect.Type, columns []column) error {
 	embedded := codec.Mapping{Tag: "db", Inlines: inlined}.Lost(t, "")
-	return reading.LossOf(t, "read from Debezium", errors.Join(embedded, hiddenFields(t, columns)))
+	return row.Lost(t, "read from Debezium", errors.Join(embedded, hiddenFields(t, columns)))
 }
 
 // hiddenFields names the fields whose columns are not read, because another field of the row has the same name in Go.
@@ -32,23 +31,29 @@ func hiddenFields(t reflect.Type, columns []column) (lost error) {
 	return lost
 }
 
-// checkDocument warns if a value that has been assigned to a type was JSON, and the type cannot take all of that.
-// The first value of the column that is neither NULL nor empty decides.
-func (c *column) checkDocument(ctx context.Context, t reflect.Type, value any) {
+// checkDocument returns an error if a value that has been assigned to a type was JSON, and the type has not kept it.
+func (c *column) checkDocument(t reflect.Type, value any) error {
 	list, isList := value.([]any)
-	switch {
-	case c.checked || value == nil:
-	case hasForm(t):
-		c.checked = true
-	case t.Kind() == reflect.Pointer:
-		c.checkDocument(ctx, t.Elem(), value)
-	case isList && t.Kind() == reflect.Slice:
+	text, isText := value.(string)
+	switch kind := row.KindOf(t); {
+	case kind == row.Pointer:
+		return c.checkDocument(t.Elem(), value)
+	case kind != row.Struct && kind != row.List && kind != row.Map, hasForm(t):
+	case isList:
 		for _, element := range list {
-			c.checkDocument(ctx, t.Elem(), element)
+			if err := c.checkDocument(t.Elem(), element); err != nil {
+				return err
+			}
 		}
-	default:
-		c.checked = true
-		lost := reading.LossOf(t, "read from column "+c.name, codec.UnreadInJSON(row.ReadInJSON(t).Type, c.field))
-		lost.Tell(ctx)
+	case isText:
+		reader := row.ReadInJSON(t)
+		if !c.checked {
+			if lost := codec.UnreadInJSON(reader.Type, c.field); lost != nil {
+				return bolt.Permanent(row.Lost(t, "read from JSON", lost))
+			}
+			c.checked = true
+		}
+		return reader.Check([]byte(text))
 	}
+	return nil
 }

@@ -17,7 +17,6 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/format/internal/folders"
 	"github.com/askback/askback/internal/base/sizes"
-	source "github.com/askback/askback/internal/connector/source/reading"
 	rows "github.com/askback/askback/internal/row"
 	"github.com/askback/askback/internal/stored/rules"
 )
@@ -40,18 +39,17 @@ type Decoder struct {
 	clock  clock
 	found  outcome // in the row
 	short  bool    // the row lacks cells
-	nulls  bool    // Split has skipped a row that may be one of NULLs
-	told   Doubt   // no result depends on it
-	lost   source.Loss
+	lost   error   // why the type is refused
 
 	value         reflect.Value     // the struct
 	folders       []*folders.Column // see folder.go
 	foldersChosen bool
 
 	splitsLong bool
-	decodes    bool // limit and earlier are set
+	decodes    bool // the following are set
 	limit      sizes.Limit
 	earlier    bool // see rules.Rules.CSVHasOneDialect
+	exact      bool // see rules.Rules.CSVKeepsValues
 }
 
 // NewDecoder returns a decoder into the struct at an address, or why its type or the options cannot work.
@@ -69,7 +67,10 @@ func (d *Decoder) Read(ctx context.Context, record []byte) error {
 		return bolt.Permanent(errors.New("format.CSV: a record that is not in a file has no header: name its columns with format.Columns"))
 	}
 	if !d.decodes {
-		d.lost.Tell(ctx)
+		if err := rows.Refuse(ctx, d.lost); err != nil {
+			return bolt.Permanent(err)
+		}
+		d.exact = rules.FromContext(ctx).CSVKeepsValues()
 		d.decodes, d.limit = true, sizes.LimitOf(ctx)
 		d.earlier = rules.FromContext(ctx).CSVHasOneDialect()
 		d.clock.refuses = d.clock.gap && !d.earlier
@@ -84,18 +85,24 @@ func (d *Decoder) Read(ctx context.Context, record []byte) error {
 	if d.oneText() && d.Columns == nil && bytes.Equal(trim(record), d.line) {
 		return fmt.Errorf("%s is a value of the only column, or its header again: remove the row, or give it other quotes than the header", show(record))
 	}
-	if err := d.decode(record); err != nil && d.earlier {
+	if err := d.decode(record, d.exact); err != nil && d.earlier {
 		return err
 	} else if err != nil {
 		return d.hint(ctx, record, err)
 	}
-	d.warn(ctx, record)
-	d.fillFromFolders(ctx)
+	if d.exact {
+		if err := d.checkDialect(record); err != nil {
+			return err
+		}
+	}
+	if err := d.fillFromFolders(ctx); err != nil {
+		return err
+	}
 	return d.checkTotals()
 }
 
-// decode sets the fields to the cells of a record.
-func (d *Decoder) decode(record []byte) error {
+// decode sets the fields to the cells of a record. Exact is false where the rules of the task are not known.
+func (d *Decoder) decode(record []byte, exact bool) error {
 	valid := utf8.Valid(record)
 	if !valid && d.Windows1252 {
 		d.utf8 = fromWindows1252(d.utf8[:0], record)
@@ -125,13 +132,21 @@ func (d *Decoder) decode(record []byte) error {
 			return err
 		}
 	}
+	if exact && len(r.cells) > d.cells && !d.LongRows {
+		if err := d.checkShift(); err != nil {
+			return err
+		}
+	}
 	var first error // of the values that only need an option
 	for i, f := range d.columns {
 		if f == nil || f.optional && i >= present {
 			continue
 		}
 		c := &r.cells[i]
-		text := c.value(&d.buf)
+		text, literal := c.value(&d.buf), c.quoted || d.null != ""
+		if exact && d.guards && isTextFormula(text) {
+			text, literal = text[2:len(text)-1], true
+		}
 		err := errNotUTF8
 		switch {
 		case c.null:
@@ -139,7 +154,7 @@ func (d *Decoder) decode(record []byte) error {
 		case c.unknown:
 			text, err = c.text, errEscape
 		case valid || utf8.Valid(text):
-			err = d.set(f, text, c.quoted || d.null != "")
+			err = d.set(f, text, literal)
 		}
 		if err == nil {
 			continue
@@ -157,12 +172,16 @@ func (d *Decoder) decode(record []byte) error {
 
 // isData reports whether a row is a record, or would be with an option. It sets the fields.
 func (d *Decoder) isData(line []byte) bool {
-	for _, f := range d.fields {
-		f.place.SetZero() // UnmarshalText may write to what the last value refers to
-	}
-	err := d.decode(line)
+	d.clear() // UnmarshalText may write to what the last value refers to
+	err := d.decode(line, false)
 	_, needsOption := err.(unclear)
 	return err == nil || needsOption
+}
+
+func (d *Decoder) clear() {
+	for _, f := range d.fields {
+		f.place.SetZero()
+	}
 }
 
 // column names a column for a message.
@@ -303,6 +322,9 @@ func (d *Decoder) set(f *field, text []byte, literal bool) error {
 		text = unguard(text)
 	}
 	v := f.place
+	if f.omits && !f.pointer && (len(text) == 0 || f.kind.typed() && isNull(text)) {
+		return nil
+	}
 	if f.pointer {
 		if len(text) == 0 && !(literal && f.quotesCount()) || f.kind.typed() && isNull(text) {
 			return nil

@@ -5,94 +5,98 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
-	source "github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/stored/rules"
 )
 
-// A Doubt is a set of reasons why a row may be of another dialect, and so mean something else.
-// Such a row may as well be right, so it gets a warning.
+// A Doubt is a set of questions about the dialect of a file. An option settles each. Until then a row is refused if
+// it is far more likely to be of another dialect than to mean what it spells.
 type Doubt byte
 
 // The doubts.
 const (
 	AboutNull Doubt = 1 << iota
 	AboutQuotes
-	AboutEscapes
 	AboutComments
-	aboutDates
-	aboutSpaces
-	aboutShift
 )
 
-// warn tells of the doubts about the row that was just read, and of each once.
-func (d *Decoder) warn(ctx context.Context, record []byte) {
-	tell := func(i int, about Doubt, what, remedy string) {
-		d.told |= about
-		source.WarnOnce(ctx, what, fmt.Errorf("%s: %s", d.column(i), remedy))
-	}
-	d.WarnOfSkipped(ctx)
-	if (d.Settled|d.told)&AboutComments == 0 && (begins(record, "# ") || begins(record, "#") && strings.HasPrefix(d.HeaderPrefix, "#")) {
-		tell(0, AboutComments, "a CSV line that may be a comment is read as a record", `give format.Comment("#"), or format.Comment("") if it is a record`)
-	}
-	if len(d.row.cells) > d.cells && !d.LongRows && d.told&aboutShift == 0 {
-		if i := d.divided(); i >= 0 {
-			const remedy = "put text that has a %q in quotes; if rows just end with one, give format.LongRows()"
-			tell(i, aboutShift, "a CSV row has an empty cell too many, so its values may be in wrong fields",
-				fmt.Sprintf(remedy, d.sep))
-		}
+// checkDialect refuses the row that was just read if it shows another dialect.
+func (d *Decoder) checkDialect(record []byte) error {
+	if begins(record, "#") && (d.hashIsComment() || d.Settled&AboutComments == 0 && d.short && begins(record, "# ")) {
+		return errors.New(`the row begins like a comment: give format.Comment("#"), ` +
+			`or format.Comment("") if it is a record`)
 	}
 	for i, f := range d.columns {
-		if f == nil {
-			continue
+		switch c := &d.row.cells[i]; {
+		case f == nil || f.kind.typed() || c.quoted || c.null || len(c.text) < 2:
+		case d.mayBeNull(f, c.text):
+			return fmt.Errorf(`%s: %s may mean NULL: give format.Null(%#[2]q), or format.Null("") if it is text`,
+				d.column(i), c.text)
+		case d.maybeSingleQuoted(c.text) && !slices.ContainsFunc(d.row.cells, d.isPlainText):
+			return fmt.Errorf("%s stands in single quotes, which CSV does not have: save the file with double quotes, "+
+				"or give format.Quotes(true) to keep the single ones as text", d.column(i))
 		}
-		c := &d.row.cells[i]
-		switch open := ^(d.Settled | d.told); {
-		case f.kind == kindTime && open&aboutDates != 0 && d.clock.filled != "":
-			tell(i, aboutDates, "a CSV date is incomplete", fmt.Sprintf("format.TimeLayout(%q) has no %s, so that is taken from "+
-				"0000-01-01: if that is not meant, read the column into a string", d.Layout, d.clock.filled))
-		case c.padded && open&aboutSpaces != 0 && open&AboutQuotes != 0 && !f.kind.typed() && !c.null && d.pads():
-			if d.told |= aboutSpaces; !bytes.Contains(d.line, []byte(string(d.sep)+" ")) { // else the header shows that they are layout
-				tell(i, aboutSpaces, "a CSV cell without quotes loses its outer spaces", "quote it if they belong to the text, or give format.Quotes(true)")
+	}
+	return nil
+}
+
+// hashIsComment reports whether the header's prefix shows that a line which begins with # is a directive.
+func (o *Options) hashIsComment() bool {
+	return o.Settled&AboutComments == 0 && strings.HasPrefix(o.HeaderPrefix, "#")
+}
+
+// mayBeNull reports whether a cell without quotes is how databases write NULL for a field of text. The word NULL
+// counts only where the field can hold NULL.
+func (o *Options) mayBeNull(f *field, text []byte) bool {
+	return o.Settled&AboutNull == 0 && !o.Escapes && (string(text) == `\N` || f.pointer && string(text) == "NULL")
+}
+
+// maybeSingleQuoted reports whether a cell without double quotes may have single ones in their place.
+func (o *Options) maybeSingleQuoted(text []byte) bool {
+	return len(text) > 1 && text[0] == '\'' && text[len(text)-1] == '\'' && o.Settled&AboutQuotes == 0 && !o.Escapes
+}
+
+// isPlainText reports whether a cell has text that a writer of single quotes would have enclosed in them.
+func (d *Decoder) isPlainText(c cell) bool {
+	word := len(c.text) > 0 && !c.null && !isNull(c.text) && !isWord(c.text, "true", "false", "none")
+	return c.quoted || word && !d.maybeSingleQuoted(c.text) && !slices.ContainsFunc(c.text, isDigit)
+}
+
+// checkShift refuses a row with empty cells too many, if it can also be read as one whose last cells were pushed
+// aside by separators in a text. It overwrites the fields.
+func (d *Decoder) checkShift() error {
+	cells, last := d.row.cells, len(d.columns)-1
+	if d.sep == ' ' && !cells[last+1].quoted { // the line ends with spaces
+		return nil
+	}
+	defer d.clear()
+	for shift := 1; shift <= min(len(cells)-d.cells, last); shift++ {
+		for i := last; i > 0 && d.fits(d.columns[i], &cells[i+shift]); i-- {
+			f := d.columns[i-1]
+			if (f == nil || !f.kind.typed()) && !cells[i-1].quoted && !cells[i].quoted {
+				return fmt.Errorf("the row has %d cells for %d columns, so a %q may have divided %s: "+
+					"put such text in quotes, or give format.LongRows() if the rows just end with a separator",
+					len(cells), last+1, d.sep, d.column(i-1))
 			}
-		case f.kind.typed() || len(c.text) < 2 || c.null:
-		case open&AboutNull != 0 && !c.quoted && (string(c.text) == `\N` || string(c.text) == "NULL"):
-			tell(i, AboutNull, "a CSV cell that may mean NULL is read as text",
-				fmt.Sprintf(`give format.Null(%#q), or format.Null("") if it is text`, c.text))
-		case open&AboutQuotes != 0 && d.sep == '\t' && c.quoted && !d.quoted && !bytes.ContainsAny(c.text, "\"\t\r\n"):
-			tell(i, AboutQuotes, "a cell between tabs loses quotes that it does not need",
-				"give format.Quotes(false) if they belong to the text, or format.Quotes(true)")
-		case open&AboutEscapes != 0 && !c.quoted && d.mayEscape(c.text):
-			tell(i, AboutEscapes, "a CSV cell that may have backslash escapes is read as it is",
-				"give format.BackslashEscapes(true) for an export of MySQL or PostgreSQL, or format.BackslashEscapes(false)")
 		}
 	}
+	return nil
 }
 
-// divided returns the first column whose text a separator may have divided, in a row with an empty cell too many. That
-// cell would be the last column's. It returns -1 if the row cannot be read so.
-func (d *Decoder) divided() int {
-	last := d.columns[len(d.columns)-1]
-	layout := d.sep == ' ' && !d.row.cells[len(d.columns)].quoted // spaces at the end of a line
-	if layout || last != nil && !last.mayBeEmpty() {
-		return -1
+// fits reports whether a cell could be the value of a field, which may be nil.
+func (d *Decoder) fits(f *field, c *cell) bool {
+	if f == nil || f.kind <= kindBytes {
+		return true
 	}
-	for i, f := range d.columns[:len(d.columns)-1] {
-		if (f == nil || !f.kind.typed()) && !d.row.cells[i].quoted && !d.row.cells[i+1].quoted {
-			return i
-		}
+	text := c.value(&d.buf)
+	if c.null {
+		text = nil
 	}
-	return -1
-}
-
-// WarnOfSkipped tells of what Split, which has no task, has passed over.
-func (d *Decoder) WarnOfSkipped(ctx context.Context) {
-	if d.nulls && d.Settled&AboutQuotes == 0 {
-		source.WarnOnce(ctx, "a CSV row of only empty cells is skipped",
-			errors.New("if it is a row of NULLs, export it with a word for NULL and give format.Null; else give format.Quotes(true)"))
-	}
-	d.nulls = false
+	err := d.set(f, text, c.quoted)
+	_, needsOption := err.(unclear)
+	return err == nil || needsOption
 }
 
 // mayEscape reports whether the first backslash of a cell is one that a database would write.

@@ -14,9 +14,10 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/base/sizes"
-	source "github.com/askback/askback/internal/connector/source/reading"
 	rows "github.com/askback/askback/internal/row"
+	"github.com/askback/askback/internal/stored/rules"
 )
 
 // An Encoder encodes rows, on one goroutine. A Decoder with the same options reads them as the
@@ -26,7 +27,9 @@ type Encoder struct {
 	*table
 	text   []byte // of a cell
 	number number
-	lost   source.Loss
+	lost   error // why the type is refused
+	began  bool  // exact is set
+	exact  bool  // see rules.Rules.CSVKeepsValues
 }
 
 // NewEncoder returns an encoder of the struct at an address, or why its type or the options cannot work.
@@ -74,18 +77,23 @@ func (t *table) appendNames(quote bool) (line []byte) {
 // AppendRow appends the value. A row that a decoder would doubt has all its cells in quotes: one
 // that looks like a header, like several rows, or like an empty one.
 func (e *Encoder) AppendRow(ctx context.Context, dst []byte) ([]byte, error) {
-	e.lost.Tell(ctx)
+	if !e.began {
+		if err := rows.Refuse(ctx, e.lost); err != nil {
+			return dst, bolt.Permanent(err)
+		}
+		e.began, e.exact = true, rules.FromContext(ctx).CSVKeepsValues()
+	}
 	row, doubtful, err := e.appendCells(dst, false)
-	if err == nil && (doubtful || e.isEmpty(row[len(dst):]) || e.marked(row[len(dst):])) {
+	if err == nil && (doubtful || e.isEmpty(row[len(dst):]) || e.looksMarked(row[len(dst):])) {
 		row, _, err = e.appendCells(row[:len(dst)], true)
 	}
-	if err == nil && e.escapes && e.marked(row[len(dst):]) && !isAlnum(row[len(dst)]) {
+	if err == nil && e.escapes && e.looksMarked(row[len(dst):]) && !isAlnum(row[len(dst)]) {
 		row = slices.Insert(row, len(dst), '\\')
 	}
 	switch record := row[len(dst):]; {
 	case err != nil:
 		return dst, err
-	case e.marked(record):
+	case e.looksMarked(record):
 		return dst, fmt.Errorf("the row %s begins like a comment%s", show(record), needsQuotes)
 	case len(record) > maxRecord && sizes.LimitOf(ctx) == 0:
 		return dst, errTooLong
@@ -100,6 +108,11 @@ func (e *Encoder) AppendRow(ctx context.Context, dst []byte) ([]byte, error) {
 		return dst, fmt.Errorf("the row %s equals the header, and would be skipped with it: rename a column", show(record))
 	}
 	return row, nil
+}
+
+// looksMarked reports whether a reader would skip or refuse a row for its beginning.
+func (e *Encoder) looksMarked(row []byte) bool {
+	return e.marked(row) || e.exact && e.hashIsComment() && begins(row, "#")
 }
 
 const needsQuotes = ", and would not be read back: change the value, give format.BackslashEscapes(true), or leave out format.Quotes(false)"
@@ -146,7 +159,8 @@ func (e *Encoder) appendCells(dst []byte, quoteAll bool) (_ []byte, doubtful boo
 			doubtful = doubtful || bytes.IndexByte(e.text, '\n') >= 0 || bytes.IndexByte(e.text, '\r') >= 0 || hasKey(e.text, e.probe)
 		}
 		ok, likeNil := true, len(e.text) == 0 && f.quotesCount() && e.null == ""
-		if dst, ok = e.appendCell(dst, e.text, quoteAll || likeNil || isTotal(e.text)); !ok {
+		unclear := e.exact && !f.kind.typed() && (e.mayBeNull(f, e.text) || e.maybeSingleQuoted(e.text))
+		if dst, ok = e.appendCell(dst, e.text, quoteAll || likeNil || unclear || isTotal(e.text)); !ok || unclear && e.bare {
 			return dst, false, fmt.Errorf("field %s: %s is empty, is the word for NULL, or has a separator or a line break%s", f.path, show(e.text), needsQuotes)
 		} else if likeNil && e.bare {
 			return dst, false, fmt.Errorf("field %s is empty, and would be read as nil: give format.Null a word for that", f.path)
@@ -159,9 +173,9 @@ func (e *Encoder) appendCells(dst []byte, quoteAll bool) (_ []byte, doubtful boo
 func (e *Encoder) appendValue(dst []byte, f *field, v reflect.Value) ([]byte, error) {
 	switch f.kind {
 	case kindString:
-		return e.guard(append(dst, v.String()...)), nil
+		return e.guardText(append(dst, v.String()...)), nil
 	case kindBytes:
-		return e.guard(append(dst, v.Bytes()...)), nil
+		return e.guardText(append(dst, v.Bytes()...)), nil
 	case kindInt:
 		return strconv.AppendInt(dst, v.Int(), 10), nil
 	case kindUint:
@@ -188,7 +202,7 @@ func (e *Encoder) appendValue(dst []byte, f *field, v reflect.Value) ([]byte, er
 	case len(text) > 1 && text[0] == '-' && isDigit(text[len(text)-1]) && e.number.parse(text, '.') == nil:
 		return dst, nil // a negative number, as of a big.Int
 	}
-	return e.guard(dst), nil
+	return e.guardText(dst), nil
 }
 
 // appendFloat appends the shortest form that reads back as x.
@@ -243,6 +257,14 @@ func (s *dialect) guard(text []byte) []byte {
 		return slices.Insert(text, 0, '\'')
 	}
 	return text
+}
+
+// guardText is guard for a value. A number such as +4930123 runs nothing in a spreadsheet, so it stays as it is.
+func (e *Encoder) guardText(text []byte) []byte {
+	if e.exact && isFormula(text) && signedNumber.Match(text) {
+		return text
+	}
+	return e.guard(text)
 }
 
 // appendCell appends text, in quotes if it needs them. It does with any of the usual separators,

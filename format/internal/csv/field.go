@@ -12,7 +12,6 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/askback/askback/internal/codec"
-	source "github.com/askback/askback/internal/connector/source/reading"
 	rows "github.com/askback/askback/internal/row"
 )
 
@@ -50,6 +49,7 @@ type field struct {
 	pointer  bool // or an sql.Null type
 	isTime   bool // though it has the kind kindText
 	optional bool
+	omits    bool          // an empty cell is zero
 	inFolder bool          // the name of a folder holds its value, so the header may lack it
 	place    reflect.Value // the field, in the one struct that a decoder or an encoder works on
 
@@ -59,7 +59,7 @@ type field struct {
 }
 
 // mayBeEmpty reports whether an empty cell can be a value of the field.
-func (f *field) mayBeEmpty() bool { return f.pointer || !f.kind.typed() }
+func (f *field) mayBeEmpty() bool { return f.pointer || f.omits || !f.kind.typed() }
 
 // quotesCount reports whether "" differs from an empty cell, as in PostgreSQL: only that is nil.
 func (f *field) quotesCount() bool { return f.pointer && f.kind <= kindBytes }
@@ -85,15 +85,15 @@ func fieldsOf(place reflect.Value, needed reflect.Type) ([]*field, error) {
 	return fields, nil
 }
 
-// lossOf returns the warning of the embedded fields that have data but no column, in the struct at an address.
-func lossOf(value any, how string, needed reflect.Type) source.Loss {
+// lossOf returns the reason to refuse the struct at an address, if it has embedded fields with data but no column.
+func lossOf(value any, how string, needed reflect.Type) error {
 	isCell := func(_ reflect.Type, f reflect.StructField) bool {
 		k, _ := kindOf(f.Type, needed)
 		return k != 0
 	}
 	embedded := func(f reflect.StructField) bool { return f.Anonymous }
 	t := reflect.TypeOf(value).Elem()
-	return source.LossOf(t, how, codec.Mapping{Tag: "csv", Inlines: embedded, Whole: isCell}.Lost(t, ""))
+	return rows.Lost(t, how, codec.Mapping{Tag: "csv", Inlines: embedded, Whole: isCell}.Lost(t, ""))
 }
 
 // appendFields appends the fields of a struct; outer has the beginnings of their names and paths.
@@ -107,12 +107,9 @@ func appendFields(fields []*field, of reflect.Value, outer field, needed reflect
 		if !sf.IsExported() && !sf.Anonymous {
 			continue
 		}
-		name, optional := strings.CutSuffix(tag, ",optional")
+		name, optional, omits := parseTag(tag)
 		f := field{name: outer.name + name, path: outer.path + sf.Path, optional: optional || outer.optional}
-		if strings.HasSuffix(name, ",omitempty") {
-			return nil, fmt.Errorf(`field %s: the tag has no option omitempty: use a pointer for empty cells, `+
-				`and ",optional" for a column that may be missing`, f.path)
-		}
+		f.omits = omits
 		if name == "" {
 			f.name += sf.Name
 		}
@@ -156,6 +153,20 @@ func appendFields(fields []*field, of reflect.Value, outer field, needed reflect
 		fields = append(fields, &f)
 	}
 	return fields, nil
+}
+
+// parseTag cuts the options from the end of a tag. The name of a column may have commas too.
+func parseTag(tag string) (name string, optional, omits bool) {
+	for {
+		i := strings.LastIndexByte(tag, ',')
+		option := tag[i+1:]
+		if i < 0 || option != "optional" && !rows.IsOmit(option) {
+			return tag, optional, omits
+		}
+		optional = optional || option == "optional"
+		omits = omits || rows.IsOmit(option)
+		tag = tag[:i]
+	}
 }
 
 // standFor makes a field of an sql.Null type the whole of its parts, if its value fits into a cell.

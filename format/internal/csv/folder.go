@@ -23,7 +23,7 @@ func (d *Decoder) InFolders(path string) {
 }
 
 // fillFromFolders sets the fields for which the table has no column.
-func (d *Decoder) fillFromFolders(ctx context.Context) {
+func (d *Decoder) fillFromFolders(ctx context.Context) error {
 	if !d.foldersChosen {
 		d.foldersChosen = true
 		d.folders = slices.DeleteFunc(d.folders, func(c *folders.Column) bool {
@@ -33,6 +33,9 @@ func (d *Decoder) fillFromFolders(ctx context.Context) {
 		})
 	}
 	for _, c := range d.folders {
-		c.Set(ctx, d.value)
+		if err := c.Set(ctx, d.value); err != nil {
+			return err
+		}
 	}
+	return nil
 }

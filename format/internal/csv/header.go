@@ -290,7 +290,6 @@ func (d *Decoder) Split(text []byte, atEnd bool) (size int, record []byte, err e
 	}
 	if found == complete {
 		if blank, quotes := r.blank(); blank && (d.full || !quotes && (!d.verbatim || len(r.cells) != len(d.columns))) {
-			d.nulls = d.nulls || !d.full && len(r.cells) == len(d.columns)
 			return size, nil, nil
 		}
 	}

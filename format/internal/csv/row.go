@@ -2,6 +2,7 @@ package csv
 
 import (
 	"bytes"
+	"regexp"
 	"slices"
 	"unicode"
 	"unicode/utf8"
@@ -21,7 +22,6 @@ type cell struct {
 	breaks  bool // it has line breaks
 	escaped bool // it has backslash escapes
 	unknown bool // value has met an escape that there is not
-	padded  bool // it has no quotes, and has lost spaces
 	null    bool // it is the word for NULL, or missing
 }
 
@@ -86,7 +86,6 @@ func (r *row) scan(text []byte, s *dialect, width int, atEnd bool) outcome {
 func (r *row) scanCells(text []byte, s *dialect, width int, atEnd bool) outcome {
 	r.cells = r.cells[:0]
 	for i, sep := 0, 0; ; i += sep {
-		start := i
 		if s.sep == ' ' {
 			i = len(text) - len(bytes.TrimLeft(text[i:], " \t"))
 		} else if s.pads() {
@@ -109,7 +108,6 @@ func (r *row) scanCells(text []byte, s *dialect, width int, atEnd bool) outcome 
 			}
 		} else {
 			i = s.scanPlain(&c, text, i)
-			c.padded = i-start != len(c.text)
 		}
 		// One cell too many shows that there are too many; a row of separators takes no more
 		// memory.
@@ -235,6 +233,14 @@ func isFormula(text []byte) bool {
 	}
 	return false
 }
+
+// isTextFormula reports whether a cell has the form ="000417", by which exports keep a spreadsheet from dropping zeros.
+func isTextFormula(text []byte) bool {
+	return len(text) > 2 && text[0] == '=' && text[1] == '"' && bytes.IndexByte(text[2:], '"') == len(text)-3
+}
+
+// signedNumber matches the numbers that begin like a formula.
+var signedNumber = regexp.MustCompile(`^[+-][0-9]*[.,]?[0-9]+([eE][+-]?[0-9]+)?$`)
 
 // unguard takes away the apostrophe that keeps text from being a formula.
 func unguard(text []byte) []byte {

@@ -4,6 +4,7 @@
 package folders
 
 import (
+	"cmp"
 	"context"
 	"encoding"
 	"errors"
@@ -14,7 +15,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/row"
 )
 
@@ -28,6 +28,7 @@ type Column struct {
 	value reflect.Value // invalid for NULL
 	unfit error         // why the field cannot hold the text
 	doubt error         // why the value may not be what the writer meant
+	omits bool          // its tag declares that NULL is zero
 }
 
 // Of returns the columns of a struct that a path holds. Tag is the key of the format's tags.
@@ -45,6 +46,7 @@ func Of(t reflect.Type, tag, path string) (all []*Column) {
 		for folder, text := range row.FolderColumns(path) {
 			if f.IsExported() && row.Alike(folder, name) {
 				c = &Column{Name: name, Folder: folder, index: f.Index, text: text}
+				c.omits = row.Omits(f.Tag.Get(tag))
 			}
 		}
 		if c != nil {
@@ -61,20 +63,25 @@ func (c *Column) convert(f row.Field, path string) {
 		t = held
 	}
 	isEmptyText := t.Kind() == reflect.String && strings.Contains(filepath.ToSlash(path), "/"+c.Folder+"=/")
-	if c.text == "" && !isEmptyText {
-		return
+	isNull := c.text == "" && !isEmptyText || c.text == duckNull && c.omits
+	var err error
+	if !isNull {
+		c.value = reflect.New(t).Elem()
+		err = parse(c.value, c.text)
 	}
-	c.value = reflect.New(t).Elem()
-	err := parse(c.value, c.text)
+	const orEnrich = "or tag it \"-\" and set it with Enrich"
 	switch {
-	case c.text == duckNull && err != nil:
+	case isNull, c.text == duckNull && err != nil:
 		c.value = reflect.Value{}
+		if row.NeedsValue(f.Type) && !c.omits {
+			c.doubt = fmt.Errorf("folder %s, field %s: %w", c.Folder, f.Path, row.NullError(f.Type))
+		}
 	case c.text == duckNull:
-		c.doubt = fmt.Errorf("the field %s is the text NULL in records of %s, where DuckDB may have meant no value: "+
-			"to decide that yourself, give the field another name, and set it with Enrich", f.Path, path)
+		c.doubt = fmt.Errorf("the folder %s=NULL may mean that text, or no value as in DuckDB: "+
+			"give the field %s the tag option omitzero to read no value, "+orEnrich, c.Folder, f.Path)
 	case err != nil:
-		c.unfit = fmt.Errorf("the field %s stays zero in records of %s, since %q is no %v: give the field another "+
-			"type, or another name and Enrich", f.Path, path, c.text, t)
+		c.unfit = fmt.Errorf("the folder %s has %q, which is no %v: give the field %s another type, "+orEnrich,
+			c.Folder, c.text, t, f.Path)
 	}
 }
 
@@ -141,21 +148,18 @@ func (c *Column) IsZeroIn(v reflect.Value) bool {
 	return err == nil && field.IsZero()
 }
 
-// Set gives the field of a row, which is zero, the folder's value. It warns if that does not fit.
-func (c *Column) Set(ctx context.Context, v reflect.Value) {
-	if c.unfit != nil {
-		reading.WarnOnce(ctx, "the folder "+c.Folder+" does not fit its field", c.unfit)
-		return
-	}
-	if c.doubt != nil {
-		reading.WarnOnce(ctx, "the folder "+c.Folder+" may mean no value", c.doubt)
+// Set gives the field of a row, which is zero, the folder's value. It refuses one that the field would not keep.
+func (c *Column) Set(ctx context.Context, v reflect.Value) error {
+	if err := row.Refuse(ctx, cmp.Or(c.unfit, c.doubt)); err != nil || c.unfit != nil {
+		return err
 	}
 	field, err := v.FieldByIndexErr(c.index)
 	if err != nil || !c.value.IsValid() {
-		return
+		return nil
 	}
 	if field.Type() != c.value.Type() {
 		field = row.Fill(field)
 	}
 	field.Set(c.value)
+	return nil
 }

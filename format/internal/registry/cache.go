@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/stored/rules"
 )
 
 const (
@@ -46,6 +47,8 @@ type entry[V any] struct {
 	value V
 	err   error
 	until time.Time // zero: for good
+	// Lax reports that it was loaded under the rules of an earlier release, which skip some checks.
+	lax bool
 }
 
 // NewCache returns a cache that calls load. It keeps errors too, but an outage only briefly.
@@ -82,7 +85,7 @@ func (c *Cache[V]) Of(ctx context.Context, header, record []byte) (v V, rest []b
 
 // Get returns the entry for an id.
 func (c *Cache[V]) Get(ctx context.Context, id Key) (v V, err error) {
-	if e := c.find(id); e != nil {
+	if e := c.find(ctx, id); e != nil {
 		return e.value, e.err
 	}
 	select {
@@ -91,14 +94,14 @@ func (c *Cache[V]) Get(ctx context.Context, id Key) (v V, err error) {
 	case <-ctx.Done():
 		return v, bolt.Outage(ctx.Err())
 	}
-	if e := c.find(id); e != nil {
+	if e := c.find(ctx, id); e != nil {
 		return e.value, e.err
 	}
 	v, err = c.load(ctx, id)
 	if err != nil && ctx.Err() != nil || bolt.IsPermanent(err) {
 		return v, err
 	}
-	e := &entry[V]{id: id, value: v, err: err}
+	e := &entry[V]{id: id, value: v, err: err, lax: !rules.FromContext(ctx).RefusesRisks()}
 	if errors.Is(err, ErrUnknown) || bolt.IsOutage(err) {
 		e.until = time.Now().Add(askAgain)
 	}
@@ -115,10 +118,13 @@ func (c *Cache[V]) Get(ctx context.Context, id Key) (v V, err error) {
 	return v, err
 }
 
-func (c *Cache[V]) find(id Key) *entry[V] {
+func (c *Cache[V]) find(ctx context.Context, id Key) *entry[V] {
 	e := c.last.Load()
 	if e == nil || e.id != id {
 		e = (*c.entries.Load())[id]
+	}
+	if e != nil && e.lax && rules.FromContext(ctx).RefusesRisks() {
+		return nil
 	}
 	if e != nil && (e.until.IsZero() || time.Now().Before(e.until)) {
 		return e

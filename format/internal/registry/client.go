@@ -59,8 +59,6 @@ func (c *Client) Check(writing bool) error {
 		return errors.New("format.Registry needs User and Password together")
 	case c.Password != nil && c.Token != nil:
 		return errors.New("format.Registry has both Password and Token: choose one")
-	case c.BareBytes && c.BytesHaveLength:
-		return errors.New("format.Registry has both BareBytes and BytesHaveLength: choose one")
 	case writing && strings.Trim(c.Subject, ".") == "":
 		return errors.New(`format.Registry.Subject is needed for writing: for the values of a topic it is usually "TOPIC-value"`)
 	}
@@ -146,7 +144,7 @@ func (c Client) Schema(ctx context.Context, id Key) (s Schema, err error) {
 	case code(err) == 40403:
 		err = errNotYet
 	case err == nil:
-		c.checkContexts(ctx, id, s)
+		return s, c.checkContexts(ctx, id, s)
 	}
 	return s, c.outage(err)
 }
@@ -177,7 +175,6 @@ func (c Client) Foreign(ctx context.Context, id Key, s Schema, names []string, c
 		if slices.ContainsFunc(all, func(o Schema) bool {
 			return named.MatchString(o.Subject) || o.Subject == subject && defines.MatchString(o.Text)
 		}) {
-			Warn(ctx, fmt.Errorf("the records of schema %v count as bad ones: %w (if that is meant, set Registry.RejectUnreadable)", id, cause))
 			return cause
 		}
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/source/reading"
+	"github.com/askback/askback/internal/stored/rules"
 )
 
 // A ruleSet is what a schema asks its clients to do with each record. We apply none of it.
@@ -32,8 +33,8 @@ type rule struct {
 }
 
 // checkRules returns a permanent error if a client should apply one of the rules in a mode, such as WRITE or UPGRADE.
-// It only warns of a condition, which changes no value, and of all rules if they are harmless.
-func (c Client) checkRules(ctx context.Context, list []rule, mode string, harmless bool) error {
+// Up to release 0.4 a condition passed, and so did a migration that fills no field.
+func (c Client) checkRules(ctx context.Context, list []rule, mode string, fillsNothing bool) error {
 	for _, r := range list {
 		err := fmt.Errorf("schema registry %s: the schema has the rule %q (%s, %s), which Askback cannot apply", c.URL, r.Name, r.Type, r.Mode)
 		switch {
@@ -41,8 +42,7 @@ func (c Client) checkRules(ctx context.Context, list []rule, mode string, harmle
 		case mode == "WRITE" && strings.HasPrefix(r.Type, "ENCRYPT"):
 			return bolt.Permanent(fmt.Errorf("%w, so it would write clear text: name a subject other than %q", err, c.Subject))
 		case slices.Contains(c.IgnoreRules, r.Name):
-		case harmless || r.Kind == "CONDITION":
-			Warn(ctx, fmt.Errorf("%w: if it matters, apply it in a step; then add it to Registry.IgnoreRules", err))
+		case (fillsNothing || r.Kind == "CONDITION") && !rules.FromContext(ctx).RefusesRisks():
 		default:
 			return bolt.Permanent(fmt.Errorf("%w: if the job can do without it, add it to Registry.IgnoreRules", err))
 		}
@@ -63,35 +63,20 @@ func (c Client) CheckReading(ctx context.Context, id Key, s Schema, lacks bool, 
 	if err := cmp.Or(c.checkRules(ctx, list, "READ", false), c.checkRules(ctx, s.Rules.Migration, "DOWNGRADE", !lacks)); err != nil {
 		return err
 	}
-	subjects, blind := c.subjects(ctx, id)
-	err := passing(blind)
-	if subjects != nil {
-		blind = nil
-	} else if id.ID == 0 {
-		blind = errNoSubject
-	}
+	subjects, err := c.subjects(ctx, id)
+	err = passing(err)
 	for _, subject := range subjects { // a rule for upgrades is on the newer schema
 		newest, failed := c.version(ctx, subject, "latest")
-		if err, blind = errors.Join(err, passing(failed)), errors.Join(blind, failed); failed == nil && newest.Text != s.Text {
+		if err = errors.Join(err, passing(failed)); failed == nil && newest.Text != s.Text {
 			if err := c.checkRules(ctx, newest.Rules.Migration, "UPGRADE", !lacks); err != nil {
 				return err
 			}
 		}
 	}
-	if lacks && err != nil { // else there could be only a warning
+	if lacks || rules.FromContext(ctx).RefusesRisks() {
 		return c.outage(err)
 	}
-	if blind != nil && (err != nil || denied(blind) || errors.Is(blind, errNoSubject)) {
-		Warn(ctx, fmt.Errorf("the source cannot see whether a migration rule applies to schema %v, since it cannot read its subject: %v", id, c.outage(blind)))
-	}
 	return nil
-}
-
-var errNoSubject = errors.New("a GUID names none: set Registry.Subject")
-
-func denied(err error) bool {
-	answer, ok := errors.AsType[*sr.ResponseError](err)
-	return ok && (answer.StatusCode == http.StatusUnauthorized || answer.StatusCode == http.StatusForbidden)
 }
 
 // RecheckEvery is how often a sink that writes looks for new rules. Only tests change it.
@@ -152,11 +137,4 @@ func passing(err error) error {
 		return nil
 	}
 	return err
-}
-
-// Warn tells the log of a task what a format goes on with, though that is hardly meant.
-func Warn(ctx context.Context, cause error) {
-	if cause != nil {
-		reading.TaskOf(ctx).Warn("a schema and its type do not quite agree", cause)
-	}
 }

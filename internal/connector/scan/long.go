@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect"
 	"github.com/askback/askback/internal/base/sizes"
 	"github.com/askback/askback/internal/connector/source"
@@ -13,18 +14,24 @@ import (
 	"github.com/askback/askback/internal/stored/rules"
 )
 
+// maxSought bounds the search for the end of a record at which the source will fail anyway. Up to there the format may
+// find a more exact cause, such as a stray quote.
+const maxSought = 2 * sizes.MaxRecord
+
 // A longRecord is one whose end is sought while its bytes are not kept.
 type longRecord struct {
 	head         []byte // for its dead letter
 	Offset, Line int64  // the position before it
 	first        int64  // the line on which it begins
 	pass         sizes.Pass
+	refused      bool // it was rejected before its end was found
 }
 
 // Bound sets the limits of a new scanner by its task.
 func (s *Scanner[F]) Bound(ctx context.Context) {
 	s.anyIsText = rules.FromContext(ctx).ContainersAreText()
 	s.Folders = s.Folders && !rules.FromContext(ctx).IgnoresFolderColumns()
+	s.strict = reading.StepsOf(ctx).Reject == nil && !reading.TaskOf(ctx).MaySkip()
 	limit := sizes.LimitOf(ctx)
 	if limit == 0 {
 		return
@@ -52,6 +59,9 @@ func (s *Scanner[F]) beginLong(pass sizes.Pass) {
 // has looked too far, the text must be attached again.
 func (s *Scanner[F]) skipLong(into *connect.Batch[source.InPlace, End[F]], file *F) (found bool, err error) {
 	x, cause := s.Long, s.tooLong()
+	if x.refused {
+		return false, bolt.Permanent(fmt.Errorf("%s: %w", s.Where(x.first), cause))
+	}
 	n, ended, err := x.pass(s.Rest(), s.AtEnd())
 	var overrun *sizes.OverrunError
 	switch s.take(n); {
@@ -60,6 +70,11 @@ func (s *Scanner[F]) skipLong(into *connect.Batch[source.InPlace, End[F]], file 
 		s.Line, x.head, cause = x.Line+1, bytes.TrimRight(x.head[:min(int64(len(x.head)), overrun.Length)], "\r\n"), err
 	case err != nil:
 		return false, s.fault(s.Where(x.first), err)
+	case !ended && s.strict && s.Offset()-x.Offset > maxSought && s.Offset() > s.Skip:
+		x.refused = true
+		s.Reserve(1)
+		into.Reject(s.Where(x.first), x.head, cause, End[F]{x.Offset, x.Line, file})
+		return true, nil
 	case !ended:
 		return false, nil
 	case s.Offset()-x.Offset <= int64(s.MaxRecord):

@@ -102,6 +102,7 @@ type Scanner[F any] struct {
 	limit  sizes.Limit  // for the decoders
 	passer sizes.Passer // the splitter; nil: a record beyond the window is the fault of its file
 	Long   *longRecord  // nil unless one is being passed
+	strict bool         // the source fails at any bad record
 	warned int64        // of the record on this line
 
 	spans []span
@@ -247,9 +248,6 @@ func (s *Scanner[F]) Where(line int64) string { return fmt.Sprint(s.prefix, line
 // of the text, and adds nothing only if a growing text has no complete record. Evidence is called
 // when the bytes of these records have been read.
 func (s *Scanner[F]) Scan(ctx context.Context, into *connect.Batch[source.InPlace, End[F]], evidence func() *F) (moved bool, err error) {
-	if w, ok := s.Splitter.(interface{ WarnOfSkipped(context.Context) }); ok {
-		defer w.WarnOfSkipped(ctx)
-	}
 	for {
 		passing := s.Long != nil
 		switch {

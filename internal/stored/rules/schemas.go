@@ -9,7 +9,7 @@ import "context"
 func (r Rules) ResolvesWholeSchemas() bool { return r.upTo(Sixth) }
 
 // AvroBytesHaveLength reports whether a registered value whose whole Avro schema is "bytes" is read and written with
-// its length in front by default, as up to release 0.4.
+// its length in front, as by default up to release 0.4.
 func (r Rules) AvroBytesHaveLength() bool { return r.upTo(Eighth) }
 
 type contextKey struct{}

@@ -3,6 +3,7 @@ package manual_test
 import (
 	"context"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"slices"
@@ -47,7 +48,7 @@ func TestJSONRecordsWithKills(t *testing.T) {
 	}
 }
 
-// With each source, a run without a logger tells once of records in a wrapper. The option reads them.
+// With each source, records in a wrapper are bad ones. The option reads them.
 func TestJSONWrappersInAllSources(t *testing.T) {
 	type Order struct{ Cents int }
 	const record = `{"schema":{},"payload":{"cents":7}}`
@@ -72,7 +73,8 @@ func TestJSONWrappersInAllSources(t *testing.T) {
 		} {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			var got []int
-			top, warnings := stream.New("orders"), make(chan string, 10)
+			refusal := make(chan string, 1) // the webhook answers the sender, and goes on
+			top := stream.New("orders")
 			stream.Filter(stream.From(top, "in", source), "got", func(o Order) bool {
 				if got = append(got, o.Cents); len(got) == 3 {
 					cancel()
@@ -83,15 +85,23 @@ func TestJSONWrappersInAllSources(t *testing.T) {
 				if _, rest, listens := strings.Cut(e.String(), "listens on "); listens {
 					go func() { // the run may end before it answers
 						if r, err := http.Post("http://"+strings.Fields(rest)[0], "application/json", strings.NewReader(strings.Repeat(record+"\n", 3))); err == nil {
+							if answer, _ := io.ReadAll(r.Body); r.StatusCode == http.StatusBadRequest {
+								refusal <- string(answer)
+								cancel()
+							}
 							r.Body.Close()
 						}
 					}()
-				} else if e.Kind == askback.Notice && strings.Contains(e.String(), "matches no field") {
-					warnings <- e.String()
 				}
 			}))
-			if cancel(); !slices.Equal(got, []int{cents, cents, cents}) || len(warnings) != 1-cents/7 {
-				t.Errorf("%s: %v with %d warnings, and %v", name, got, len(warnings), err)
+			cancel()
+			reason := fmt.Sprint(err)
+			if len(refusal) > 0 {
+				reason = <-refusal
+			}
+			refused := got == nil && strings.Contains(reason, "format.JSONUnwrap")
+			if cents == 0 && !refused || cents > 0 && !slices.Equal(got, []int{cents, cents, cents}) {
+				t.Errorf("%s: %v, and %s", name, got, reason)
 			}
 		}
 	}

@@ -68,7 +68,8 @@ func TestKafkaTablesDebeziumAndMirror(test *testing.T) {
 		b.Create(topic, 1)
 	}
 	b.Produce(&kgo.Record{Topic: "shop.public.orders", Key: []byte(`{"id":1}`),
-		Value: []byte(`{"op":"c","after":{"id":1,"cents":250,"remark":null,"created":"2026-01-05T12:00:00Z"}}`)})
+		Value: []byte(`{"schema":{"fields":[{"field":"after"}]},` +
+			`"payload":{"op":"c","after":{"id":1,"cents":250,"remark":null,"created":"2026-01-05T12:00:00Z"}}}`)})
 	config, registry := kafka.Config{Brokers: []string{b.Addr}}, format.Registry{URL: schemas.URL()}
 
 	type Order struct {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/format"
-	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/nightly"
@@ -54,7 +53,6 @@ func TestCSVComments(t *testing.T) {
 	expect[note](t, "// x\na,b,1\n/,c,2\n", options{format.Comment("//"), noteColumns}, "[{a <b> 1} {/ <c> 2}]")
 	expect[note](t, "# only\n", options{csvHash}, "[]")
 	expect[note](t, "name,text,n\n# note\n", nil, "[]", `format.Comment("#")`)
-	// A warning changes no later dead letter.
 	expect[note](t, "name,text,n\n# a,b,1\n# note\n", nil, "[{# a <b> 1}]", `format.Comment("#")`)
 	cells[string](t, options{csvHash}, map[string]string{"# x": "!is a comment"})
 }
@@ -88,21 +86,66 @@ func TestLogLinesWithANewLastField(t *testing.T) {
 }
 
 // An empty cell too many may be the last column's, pushed aside by a separator in a text.
-func TestShiftedCellsWarn(t *testing.T) {
-	columns := format.Columns("name", "text", "n")
-	got := warnings[note](t, "Mill,Ann,7,", options{columns})
-	if len(got) != 1 || !strings.Contains(got[0], "LongRows") {
-		t.Errorf("a name with a comma: %q", got)
+func TestShiftedRowIsRefused(t *testing.T) {
+	type address struct{ Name, City, Note string }
+	type priced struct {
+		Name  string
+		Price int
+		Note  string
 	}
-	for name, got := range map[string][]string{
-		"declared":       warnings[note](t, "Mill,Ann,7,", options{columns, format.LongRows()}),
-		"as many cells":  warnings[note](t, "Mill,Ann,", options{columns}),
-		"quoted":         warnings[note](t, `"Mill","Ann",7,`, options{columns}),
-		"last is needed": warnings[sale](t, "Mill,7,", options{format.Columns("shop name", "amount")}),
+	const shifted = "4 cells … format.LongRows()"
+	expect[address](t, "name,city,note\nSmith, John,Leeds,\n", nil, "[]", shifted)
+	expect[address](t, "name,city,note,\nAda,York,x,\nBo,Hull,,\nA, B,Leeds,,\n", nil, "[{Ada York x} {Bo Hull }]", "5 cells")
+	expect[note](t, "Mill,Ann,7,", options{noteColumns}, "[]", shifted)
+	expect[note](t, "Mill,Ann,7,", options{noteColumns, format.LongRows()}, "[{Mill <Ann> 7}]")
+	expect[note](t, `"Mill","Ann",7,`, options{noteColumns}, "[{Mill <Ann> 7}]")
+	expect[sale](t, "shop name,amount\nMill,7,\n", nil, "[{Mill 7}]")
+	expect[priced](t, "name,price,note\nMill,7,fine,\n", nil, "[{Mill 7 fine}]")
+}
+
+func TestEmptyCellIsZeroOnlyByTag(t *testing.T) {
+	type row struct {
+		A int       `csv:"a,omitempty"`
+		B time.Time `csv:",omitzero,optional"`
+		C int
+	}
+	expect[row](t, "a,c\n,1\nNA,2\n3,\n", nil, fmt.Sprint([]row{{C: 1}, {C: 2}}), "is no value")
+}
+
+func TestTextFormulasAndSingleQuotes(t *testing.T) {
+	type row struct{ ID, Name string }
+	expect[row](t, "id;name\n=\"000417\";\"=\"\"0\"\"\"\n", nil, "[{000417 0}]")
+	expect[row](t, "id;name\n=\"1\"&\"2\";'=\"3\"\n", nil, `[{="1"&"2" ="3"}]`)
+	expect[row](t, "id;name\n=\"1\";a\n", options{format.NoFormulaGuard()}, `[{="1" a}]`)
+	expect[sale](t, "shop name;amount\na;=\"007\"\n", nil, "[{a 7}]")
+	expect[row](t, "id, name\n1, 'Ada'\nx,'Allo 'Allo'\n2,'tis\n", nil, "[{x 'Allo 'Allo'} {2 'tis}]", "format.Quotes(true)")
+	expect[row](t, "id, name\n1, 'Ada'\n", options{format.Quotes(true)}, "[{1 'Ada'}]")
+}
+
+func TestNumbersNeedNoGuard(t *testing.T) {
+	type row struct{ V string }
+	for text, want := range map[string]string{
+		"+4930123": "+4930123", "-1.5e3": "-1.5e3", "+1+1": "'+1+1", "-": "'-", "'+1": "''+1", "'a'": `"'a'"`,
 	} {
-		if got != nil {
-			t.Errorf("%s: %q", name, got)
+		got := must.Get(write(nil, row{text}))
+		if expect[row](t, got, nil, "[{"+text+"}]"); got != "V\n"+want+"\n" {
+			t.Errorf("%s is written as %q", text, got)
 		}
+	}
+}
+
+// The log of release 0.4 is replayed with the values and the bytes of that release.
+func TestCSVOfRelease04(t *testing.T) {
+	type row struct{ A, B string }
+	f, ctx := format.CSV[row](format.Columns("a", "b")), rules.NewContext(t.Context(), rules.Eighth)
+	for record, want := range map[string]row{`="1",\N`: {`="1"`, `\N`}, "a,b,": {"a", "b"}, "1,'a'": {"1", "'a'"}} {
+		var got row
+		if err := must.Get(f.NewDecoder()).Decode(ctx, []byte(record), &got); err != nil || got != want {
+			t.Errorf("%s is read as %q, %v", record, got, err)
+		}
+	}
+	if got := must.Get(must.Get(f.NewEncoder()).Append(ctx, nil, &row{"+49", `\N`})); string(got) != `'+49,\N` {
+		t.Errorf("the row is written as %s", got)
 	}
 }
 
@@ -186,66 +229,22 @@ func TestCSVEarlierRules(t *testing.T) {
 	}
 }
 
-type warned struct {
-	reading.Task
-	texts []string
-}
+func TestErrorsNameTheDialect(t *testing.T) {
+	columns := options{tabs, noteColumns}
+	for _, word := range []string{`\N`, "NULL"} {
+		record := "a\t" + word + "\t1"
+		expect[note](t, record, columns, "[]", "format.Null(`"+word+"`)")
+		expect[note](t, record, append(columns, format.Null(word)), "[{a nil 1}]")
+		expect[note](t, record, append(columns, format.Null("")), "[{a <"+word+"> 1}]")
+	}
+	expect[note](t, "NULL\tC:\\temp\t1\n# a\t\"b\"\t2\n", columns, `[{NULL <C:\temp> 1} {# a <b> 2}]`)
+	expect[note](t, "# a\n", append(columns, format.ShortRows()), "[]", `format.Comment("#")`)
 
-func (w *warned) Warn(what string, cause error) {
-	w.texts = append(w.texts, fmt.Sprint(what, ": ", cause))
-}
-
-// warnings returns what a task tells that reads a record twice in each of two files.
-func warnings[T any](t *testing.T, record string, o options) []string {
-	task := new(warned)
-	ctx := reading.WithTask(t.Context(), task)
-	for range 2 {
-		d := must.Get(format.CSV[T](o...).NewDecoder())
-		must.Do(t, d.Decode(ctx, []byte(record), new(T)))
-		must.Do(t, d.Decode(ctx, []byte(record), new(T)))
-	}
-	return task.texts
-}
-
-func TestWarningsNameTheOption(t *testing.T) {
-	for _, c := range []struct {
-		record, want string
-		either, or   format.CSVOption
-	}{
-		{"a\t\\N\t1", "format.Null(`\\N`)", format.Null(`\N`), format.Null("")},
-		{"NULL\tb\t1", "format.Null(`NULL`)", format.Null("NULL"), format.Null("")},
-		{"\"Heroes\"\tb\t1", "format.Quotes(false)", bare, format.Quotes(true)},
-		{"a\\nb\tb\t1", "format.BackslashEscapes(true)", escapes, format.BackslashEscapes(false)},
-		{"# a\tb\t1", `format.Comment("#")`, format.Comment("//"), format.Comment("")},
-	} {
-		if got := warnings[note](t, c.record, options{tabs, noteColumns}); len(got) != 1 || !strings.Contains(got[0], c.want) {
-			t.Errorf("%q: %q", c.record, got)
-		}
-		for _, o := range []format.CSVOption{c.either, c.or} {
-			if got := warnings[note](t, c.record, options{tabs, noteColumns, o}); got != nil {
-				t.Errorf("%q with an option: %q", c.record, got)
-			}
-		}
-	}
-	if got := warnings[note](t, "#fff\t\"a\"\"b\"\t\\N", options{tabs, noteColumns}); got != nil {
-		t.Errorf("a plain row: %q", got)
-	}
-	if got := warnings[note](t, "# a 1", options{format.Separator(' '), noteColumns}); len(got) != 1 {
-		t.Errorf("a comment between spaces: %q", got)
-	}
-	task, w3c := new(warned), must.Get(format.CSV[note](format.HeaderPrefix("#Fields:"), format.ShortRows(), bare).NewDecoder())
-	must.Get(w3c.(format.FileDecoder).Header([]byte("#Fields: name text n\n"), true))
-	must.Do(t, w3c.Decode(reading.WithTask(t.Context(), task), []byte("#Date: 2026-01-31"), new(note)))
-	if len(task.texts) != 1 || !strings.Contains(task.texts[0], `format.Comment("#")`) {
-		t.Errorf("a directive of a log: %q", task.texts)
-	}
-	if err := w3c.Decode(t.Context(), []byte("a b 1 c"), new(note)); err == nil || strings.Contains(err.Error(), "in quotes") {
-		t.Errorf("a cell too many, without quoting: %v", err)
-	}
-	month := options{format.Columns("at"), utc, format.TimeLayout("2006-01")}
-	if got := warnings[struct{ At time.Time }](t, "2026-03", month); len(got) != 1 || !strings.Contains(got[0], "has no day") {
-		t.Errorf("a month: %q", got)
-	}
+	w3c := options{format.HeaderPrefix("#Fields:"), format.ShortRows(), bare}
+	const log = "#Fields: name text n\n#Date: 2026-01-31\n"
+	expect[note](t, log, w3c, "[]", `format.Comment("#")`)
+	expect[note](t, log, append(w3c, format.Comment("")), "[{#Date: <2026-01-31> nil}]")
+	expect[note](t, "#Fields: name text n\na b 1 c\n", w3c, "[]", "let no value have")
 }
 
 var pieces = []string{

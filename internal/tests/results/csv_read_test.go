@@ -382,9 +382,6 @@ func TestCSVRefused(t *testing.T) {
 		AB int
 		C  int `csv:"a_b"`
 	}
-	type omitted struct {
-		A int `csv:"a,omitempty"`
-	}
 	for want, err := range map[string]error{
 		"want a struct":                  csvRefusal[[]string](),
 		"no exported field":              csvRefusal[struct{}](),
@@ -392,7 +389,6 @@ func TestCSVRefused(t *testing.T) {
 		"field A of type results.ownTim": csvRefusal[struct{ A ownTime }](),
 		"no method UnmarshalText":        csvRefusal[struct{ A onlyText }](),
 		"fields AB and C":                csvRefusal[twice](),
-		"no option omitempty":            csvRefusal[omitted](),
 		`Columns lacks "Amount"`:         csvRefusal[sale](format.Columns("shop name")),
 		"columns 2 and 3":                csvRefusal[sale](format.Columns("shop name", "amount", "amount")),
 		"given no name":                  csvRefusal[sale](format.Columns()),

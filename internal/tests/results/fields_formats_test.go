@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"reflect"
-	"slices"
 	"strings"
 	"testing"
 
@@ -29,7 +28,7 @@ type entry struct {
 	connectType        string
 	refusing           string
 	rows               []sample[any]
-	formats            map[string]func(t *testing.T, row sample[any]) (read any, warnings []string, err error)
+	formats            map[string]func(t *testing.T, row sample[any]) (read any, err error)
 	postgresConnectors // see fields_postgres_test.go
 }
 
@@ -53,15 +52,15 @@ func fieldsShape[T any](field, column, connectType, refusing string, rows ...sam
 	for _, r := range rows {
 		e.rows = append(e.rows, is[any](r.value, r.stored, r.sent))
 	}
-	through := func(f format.Format[T]) func(*testing.T, sample[any]) (any, []string, error) {
-		return func(t *testing.T, row sample[any]) (any, []string, error) { return convert(t, f, f, row.value.(T)) }
+	through := func(f format.Format[T]) func(*testing.T, sample[any]) (any, error) {
+		return func(t *testing.T, row sample[any]) (any, error) { return convert(t, f, f, row.value.(T)) }
 	}
-	e.formats = map[string]func(*testing.T, sample[any]) (any, []string, error){
+	e.formats = map[string]func(*testing.T, sample[any]) (any, error){
 		"JSON": through(format.JSON[T]()), "CSV": through(format.CSV[T]()),
 		"Avro": through(avro.Plain[T]("")), "Parquet": through(parquet.Format[T]()),
-		"Debezium": func(t *testing.T, row sample[any]) (any, []string, error) {
-			change, warnings, err := fieldsRead(t, debezium.JSON[T](), e.event(row))
-			return change.Row, warnings, err
+		"Debezium": func(t *testing.T, row sample[any]) (any, error) {
+			change, err := fieldsRead(t, debezium.JSON[T](), e.event(row))
+			return change.Row, err
 		},
 	}
 	return e
@@ -75,32 +74,32 @@ func (e *entry) event(row sample[any]) string {
 }
 
 // fieldsRead decodes one record.
-func fieldsRead[T any](t *testing.T, f format.Format[T], record string) (v T, warnings []string, err error) {
-	ctx, l := listen(t)
+func fieldsRead[T any](t *testing.T, f format.Format[T], record string) (v T, err error) {
+	ctx := t.Context()
 	d, err := f.NewDecoder()
 	if err == nil {
 		err = d.Decode(ctx, []byte(record), &v)
 	}
-	return v, l.warnings, err
+	return v, err
 }
 
 // convert writes a value with one format, and reads it with another.
-func convert[W, R any](t *testing.T, from format.Format[W], to format.Format[R], v W) (R, []string, error) {
+func convert[W, R any](t *testing.T, from format.Format[W], to format.Format[R], v W) (R, error) {
 	var result R
-	ctx, l := listen(t)
+	ctx := t.Context()
 	e, errEncoder := from.NewEncoder()
 	d, errDecoder := to.NewDecoder()
 	if err := cmp.Or(errEncoder, errDecoder); err != nil {
-		return result, nil, err
+		return result, err
 	}
 	record, err := e.Append(ctx, nil, &v)
 	if err != nil {
-		return result, nil, err
+		return result, err
 	}
 	if err := d.Decode(ctx, throughFile(t, e, d, record), &result); err != nil {
 		t.Errorf("%#v was written, and cannot be read: %v", v, err)
 	}
-	return result, l.warnings, nil
+	return result, nil
 }
 
 // checkRefusal compares what a format has refused with the table.
@@ -123,12 +122,10 @@ func TestEachTypeInEachFormat(t *testing.T) {
 		for name, through := range e.formats {
 			var refusal error
 			for _, row := range e.rows {
-				got, warnings, err := through(t, row)
+				got, err := through(t, row)
 				refusal = cmp.Or(err, refusal)
-				// This one tells of a json.Number where the program may expect a float64.
-				warnings = slices.DeleteFunc(warnings, func(w string) bool { return strings.Contains(w, "2^53") })
-				if err == nil && (!reflect.DeepEqual(got, row.value) || len(warnings) > 0) {
-					t.Errorf("%v: %s makes %+v of %+v, with the warnings %q", &e, name, got, row.value, warnings)
+				if err == nil && !reflect.DeepEqual(got, row.value) {
+					t.Errorf("%v: %s makes %+v of %+v", &e, name, got, row.value)
 				}
 			}
 			e.checkRefusal(t, name, refusal)

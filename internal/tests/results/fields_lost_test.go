@@ -15,11 +15,12 @@ import (
 	opaque "google.golang.org/protobuf/cmd/protoc-gen-go/testdata/nameclash/test_name_clash_opaque"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/format"
 	"github.com/askback/askback/format/avro"
 	"github.com/askback/askback/format/debezium"
 	"github.com/askback/askback/format/parquet"
-	"github.com/askback/askback/internal/connector/source/reading"
+	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/testkit/must"
 )
 
@@ -48,36 +49,28 @@ type (
 
 func (m *money) MarshalJSON() ([]byte, error) { return strconv.AppendInt(nil, m.cents, 10), nil }
 
-type listener struct {
-	reading.Task
-	warnings []string
-}
+// release04 returns the context in which a format still loses data, as it must for the logs of that release.
+func release04(t *testing.T) context.Context { return rules.NewContext(t.Context(), rules.Eighth) }
 
-func (l *listener) Warn(what string, cause error) {
-	l.warnings = append(l.warnings, what+": "+cause.Error())
-}
-
-func listen(t *testing.T) (context.Context, *listener) {
-	l := new(listener)
-	return reading.WithTask(t.Context(), l), l
-}
-
-// expect wants one warning if data was lost, and none if it was kept.
-func (l *listener) expect(t *testing.T, doing string, v any, kept bool) {
+// expectLoss wants a failure if data would be lost, and no error if it is kept.
+func expectLoss(t *testing.T, doing string, v any, kept bool, err error) {
 	t.Helper()
-	warned := len(l.warnings) == 1 && strings.Contains(l.warnings[0], "loses data")
-	if kept && l.warnings != nil || !kept && !warned {
-		t.Errorf("%s %#v: kept is %t, and the warnings are %q", doing, v, kept, l.warnings)
+	refused := bolt.IsPermanent(err) && strings.Contains(err.Error(), "loses data")
+	if kept && err != nil || !kept && !refused {
+		t.Errorf("%s %#v: kept is %t, and the error is %v", doing, v, kept, err)
 	}
 }
 
 // written writes two different values, and returns the second record. Equal records prove a loss.
-func written[T any](t *testing.T, name string, e format.Encoder[T], value func(int64) *T) []byte {
+func written[T any](t *testing.T, name string, f format.Format[T], value func(int64) *T) []byte {
 	t.Helper()
-	ctx, l := listen(t)
-	first := must.Get(e.Append(ctx, nil, value(1)))
-	second := must.Get(e.Append(ctx, nil, value(2)))
-	l.expect(t, name+" writes", value(2), !bytes.Equal(first, second))
+	e := must.Get(f.NewEncoder())
+	first := must.Get(e.Append(release04(t), nil, value(1)))
+	second := must.Get(e.Append(release04(t), nil, value(2)))
+	e = must.Get(f.NewEncoder())
+	_, _ = e.Append(t.Context(), nil, new(T)) // the first value may be harmless
+	_, err := e.Append(t.Context(), nil, value(2))
+	expectLoss(t, name+" writes", value(2), !bytes.Equal(first, second), err)
 	return second
 }
 
@@ -120,13 +113,12 @@ func inAllFormats[T any](t *testing.T, refusing string, value func(int64) *T) {
 		if err != nil {
 			continue
 		}
+		record, read := written(t, name, f, value), new(T)
 		d := must.Get(f.NewDecoder())
-		record := throughFile(t, e, d, written(t, name, e, value))
-		ctx, l := listen(t)
-		read := new(T)
-		must.Do(t, d.Decode(ctx, record, new(T)))
-		must.Do(t, d.Decode(ctx, record, read))
-		l.expect(t, name+" reads", read, reflect.DeepEqual(read, value(2)))
+		must.Do(t, d.Decode(release04(t), throughFile(t, e, d, record), read))
+		d = must.Get(f.NewDecoder())
+		err = d.Decode(t.Context(), throughFile(t, e, d, record), new(T))
+		expectLoss(t, name+" reads", read, reflect.DeepEqual(read, value(2)), err)
 	}
 }
 
@@ -171,7 +163,7 @@ func TestNoFieldIsLostInSilence(t *testing.T) {
 	inAllFormats(t, "", func(n int64) *healthy { return &healthy{visible: visible{n}, At: second(1), cache: Secret{}} })
 }
 
-func TestJSONWarnsOfWhatInterfacesLose(t *testing.T) {
+func TestJSONRefusesWhatInterfacesLose(t *testing.T) {
 	type stamped struct {
 		time.Time
 		N int64
@@ -205,22 +197,20 @@ func TestJSONWarnsOfWhatInterfacesLose(t *testing.T) {
 			return hiding{hidden, n}
 		},
 	} {
-		e := must.Get(format.JSON[fieldsPair[any]]().NewEncoder())
-		must.Get(e.Append(t.Context(), nil, &fieldsPair[any]{V: "the first value is harmless"}))
-		written(t, "JSON", e, func(n int64) *fieldsPair[any] { return &fieldsPair[any]{V: held(n)} })
+		written(t, "JSON", format.JSON[fieldsPair[any]](), func(n int64) *fieldsPair[any] { return &fieldsPair[any]{V: held(n)} })
 	}
 }
 
 func debeziumReads[T any](t *testing.T, after string, want T) {
 	t.Helper()
-	ctx, l := listen(t)
 	var c debezium.Change[T]
 	event := `{"schema":{"fields":[{"field":"after"}]},"payload":{"op":"c","after":` + after + `}}`
-	must.Do(t, must.Get(debezium.JSON[T]().NewDecoder()).Decode(ctx, []byte(event), &c))
-	l.expect(t, "Debezium reads", c.Row, reflect.DeepEqual(c.Row, want))
+	must.Do(t, must.Get(debezium.JSON[T]().NewDecoder()).Decode(release04(t), []byte(event), &c))
+	err := must.Get(debezium.JSON[T]().NewDecoder()).Decode(t.Context(), []byte(event), new(debezium.Change[T]))
+	expectLoss(t, "Debezium reads", c.Row, reflect.DeepEqual(c.Row, want), err)
 }
 
-func TestDebeziumWarnsOfLostFields(t *testing.T) {
+func TestDebeziumRefusesLostFields(t *testing.T) {
 	type hiding struct {
 		visible
 		M int64 `db:"other"`

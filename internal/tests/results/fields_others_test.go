@@ -49,9 +49,9 @@ func formatsOf[T any]() map[string]format.Format[T] {
 // arrives expects that a value which one format writes is read by another as want, without a warning.
 func arrives[W, R any](t *testing.T, from format.Format[W], to format.Format[R], v W, want R) {
 	t.Helper()
-	got, warnings, err := convert(t, from, to, v)
-	if err != nil || warnings != nil || !reflect.DeepEqual(got, want) {
-		t.Errorf("%T: %+v is read as %+v, want %+v; error %v, warnings %q", to, v, got, want, err, warnings)
+	got, err := convert(t, from, to, v)
+	if err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("%T: %+v is read as %+v, want %+v; error %v", to, v, got, want, err)
 	}
 }
 
@@ -108,7 +108,7 @@ func TestDecimalInCSV(t *testing.T) {
 		{format.CSVOption{}, "1.005", "is ambiguous"},
 		{format.CSVOption{}, "", "is no value"},
 	} {
-		got, _, err := fieldsRead(t, format.CSV[one[decimal.Decimal]](c.option, format.Columns("id", "probe")), "1,"+c.cell)
+		got, err := fieldsRead(t, format.CSV[one[decimal.Decimal]](c.option, format.Columns("id", "probe")), "1,"+c.cell)
 		if got.Probe.String() != c.want && !strings.Contains(fmt.Sprint(err), c.want) {
 			t.Errorf("%s is read as %v, %v; want %s", c.cell, got.Probe, err, c.want)
 		}
@@ -130,10 +130,10 @@ func TestJSONOfOtherPrograms(t *testing.T) {
 			`{"user_id":7,"seen_at":["2031-03-01 05:06:07.5"]`:                  "field SeenAt[0], byte 25",
 			`{"seen_at":["2031-03-01 05:06:07.5Z"],"user_id":"7"`:               "field UserID, byte 49",
 		} {
-			got, warnings, err := fieldsRead(t, format.JSON[visit](), record+note+"}")
+			got, err := fieldsRead(t, format.JSON[visit](), record+note+"}")
 			same := err == nil && got.UserID == want.UserID && slices.EqualFunc(got.SeenAt, want.SeenAt, time.Time.Equal)
-			if refusal == "" && !same || !strings.Contains(fmt.Sprint(err), refusal) || warnings != nil {
-				t.Errorf("%s is read as %v, %v, with the warnings %q", record+note, got, err, warnings)
+			if refusal == "" && !same || !strings.Contains(fmt.Sprint(err), refusal) {
+				t.Errorf("%s is read as %v, %v", record+note, got, err)
 			}
 		}
 	}

@@ -3,10 +3,10 @@ package filesink
 import (
 	"encoding/hex"
 	"math/big"
-	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/testkit/must"
 )
 
@@ -76,15 +76,15 @@ func TestJSONLosesNoField(t *testing.T) {
 	}
 }
 
-// warnsIfLost writes two different values. A warning must come exactly if their lines are equal.
-func warnsIfLost[T any](t *testing.T, json bool, a, b T) {
+// refusesIfLost writes two different values. The type must be refused exactly if their lines are equal.
+func refusesIfLost[T any](t *testing.T, json bool, a, b T) {
 	t.Helper()
-	warned := false
-	o := &Options{json: json, warned: new(atomic.Bool), warn: func(string) { warned = true }}
-	write := must.Get(formatterOf[T](o))
-	first, second := must.Get(write(nil, a)), must.Get(write(nil, b))
-	if lost := string(first) == string(second); lost != (warned || o.unwritten != nil) {
-		t.Errorf("%T is written as %q and %q; warned: %t, %v", a, first, second, warned, o.unwritten)
+	earlier := must.Get(formatterOf[T](&Options{json: json, rules: rules.Eighth}))
+	first, second := must.Get(earlier(nil, a)), must.Get(earlier(nil, b))
+	o := &Options{json: json}
+	_, err := must.Get(formatterOf[T](o))(nil, b)
+	if lost := string(first) == string(second); lost != (err != nil || o.unwritten != nil) {
+		t.Errorf("%T is written as %q and %q; the errors are %v, %v", a, first, second, err, o.unwritten)
 	}
 }
 
@@ -107,12 +107,20 @@ func TestNoFieldIsLostInSilence(t *testing.T) {
 	)
 	at := time.Unix(1, 0)
 	for _, json := range []bool{false, true} {
-		warnsIfLost(t, json, withDay{}, withDay{Day: Day(at)})
-		warnsIfLost(t, json, withPointer{}, withPointer{base: &base{1}})
-		warnsIfLost(t, json, time.Time{}, at)
-		warnsIfLost(t, json, big.NewInt(1), big.NewInt(2))
+		refusesIfLost(t, json, withDay{}, withDay{Day: Day(at)})
+		refusesIfLost(t, json, withPointer{}, withPointer{base: &base{1}})
+		refusesIfLost(t, json, time.Time{}, at)
+		refusesIfLost(t, json, big.NewInt(1), big.NewInt(2))
 	}
-	warnsIfLost(t, false, withTime{}, withTime{Time: at})
-	warnsIfLost[any](t, true, Day{}, Day(at))
-	warnsIfLost[any](t, true, time.Time{}, at)
+	refusesIfLost(t, false, withTime{}, withTime{Time: at})
+	refusesIfLost[any](t, true, Day{}, Day(at))
+	refusesIfLost[any](t, true, time.Time{}, at)
+}
+
+func TestRelease04EscapesNothing(t *testing.T) {
+	type pair struct{ A, B string }
+	write := must.Get(formatterOf[pair](&Options{rules: rules.Eighth}))
+	if line := must.Get(write(nil, pair{`\`, "\n"})); string(line) != "\\\t\n" {
+		t.Errorf("the line is %q", line)
+	}
 }

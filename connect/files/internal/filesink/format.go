@@ -13,7 +13,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/codec"
+	"github.com/askback/askback/internal/row"
 	"github.com/askback/askback/tuple"
 )
 
@@ -41,7 +43,7 @@ func tupleFormatter(o *Options) (_ formatter[tuple.Tuple], err error) {
 	if o.format != nil {
 		f, err = formatterOf[tuple.Tuple](o)
 	} else if o.json {
-		f = jsonTuple
+		f = o.jsonTuple
 	}
 	return func(dst []byte, t tuple.Tuple) ([]byte, error) {
 		dst, err := f(dst, t)
@@ -51,11 +53,12 @@ func tupleFormatter(o *Options) (_ formatter[tuple.Tuple], err error) {
 
 // tabbedTuple appends the values of a tuple with tabs between them.
 func (o *Options) tabbedTuple(dst []byte, t tuple.Tuple) ([]byte, error) {
-	start := len(dst)
 	for i := range t.Len() {
 		if i > 0 {
 			dst = append(dst, '\t')
 		}
+		start := len(dst)
+		var err error
 		switch v := t.Any(i).(type) {
 		case string:
 			dst = append(dst, v...)
@@ -72,34 +75,55 @@ func (o *Options) tabbedTuple(dst []byte, t tuple.Tuple) ([]byte, error) {
 		case time.Time:
 			dst = appendTime(dst, v)
 		case []any, map[string]any:
-			var err error
-			if dst, err = appendJSON(dst, v); err != nil {
-				return dst, err
-			}
+			dst, err = o.appendJSON(dst, v)
 		case nil:
 		default:
 			dst = fmt.Append(dst, v)
 		}
+		if err == nil {
+			dst, err = o.endColumn(dst, start, t.Len() == 1)
+		}
+		if err != nil {
+			return dst, err
+		}
 	}
-	o.watchTabs(dst[start:], t.Len())
 	return dst, nil
 }
 
-// watchTabs warns of the first line in the default format that a reader would split wrongly. A tab in
-// a lone field shifts no other: such a value is a line that the user has made.
-func (o *Options) watchTabs(line []byte, fields int) {
-	if o.warn == nil || o.warned.Load() {
-		return
+var errLineBreak = errors.New("the value has a line break, and would be read as two: replace it, " +
+	"write a struct, whose fields are escaped, or give the sink files.JSON")
+
+// escapes has the letter that follows the backslash, for each byte that the text format of PostgreSQL's COPY escapes.
+var escapes = [256]byte{'\\': '\\', '\t': 't', '\n': 'n', '\r': 'r'}
+
+// endColumn escapes the column that ends a line and begins at an index. A lone value is a line that the user has made,
+// perhaps with tabs or escapes of its own. It is written as it is, or refused.
+func (o *Options) endColumn(line []byte, start int, lone bool) ([]byte, error) {
+	first := start
+	for first < len(line) && escapes[line[first]] == 0 {
+		first++
 	}
-	shifts := fields > 1 && bytes.Count(line, []byte{'\t'}) >= fields || bytes.IndexByte(line, '\n') >= 0 || bytes.IndexByte(line, '\r') >= 0
-	if shifts && !o.warned.Swap(true) {
-		o.warn("a value has a tab or a line break, which the file sink's default format does not escape, so a reader finds its fields or lines shifted: " +
-			"give the sink files.JSON, or use files.Write with format.CSV")
+	switch {
+	case first == len(line) || !o.rules.EscapesTabbedLines():
+		return line, nil
+	case lone && bytes.IndexByte(line[first:], '\n') >= 0:
+		return line, errLineBreak
+	case lone:
+		return line, nil
 	}
+	end := len(line)
+	for _, c := range line[first:end] {
+		if escapes[c] != 0 {
+			line = append(line, '\\')
+			c = escapes[c]
+		}
+		line = append(line, c)
+	}
+	return append(line[:first], line[end:]...), nil
 }
 
 // jsonTuple appends a tuple as an object, its fields in their order.
-func jsonTuple(dst []byte, t tuple.Tuple) ([]byte, error) {
+func (o *Options) jsonTuple(dst []byte, t tuple.Tuple) ([]byte, error) {
 	dst = append(dst, '{')
 	for i, name := range t.Fields().Names() {
 		if i > 0 {
@@ -107,7 +131,7 @@ func jsonTuple(dst []byte, t tuple.Tuple) ([]byte, error) {
 		}
 		dst = append(strconv.AppendQuote(dst, name), ':') // a field's name has only letters, digits, _ and -
 		var err error
-		if dst, err = appendJSON(dst, t.Any(i)); err != nil {
+		if dst, err = o.appendJSON(dst, t.Any(i)); err != nil {
 			return dst, err
 		}
 	}
@@ -115,11 +139,14 @@ func jsonTuple(dst []byte, t tuple.Tuple) ([]byte, error) {
 }
 
 // appendJSON appends a value as encoding/json writes it, without its care for HTML.
-func appendJSON(dst []byte, v any) ([]byte, error) {
+func (o *Options) appendJSON(dst []byte, v any) ([]byte, error) {
 	buf := bytes.NewBuffer(dst)
 	encoder := json.NewEncoder(buf)
 	encoder.SetEscapeHTML(false)
 	if err := encoder.Encode(v); err != nil {
+		return dst, fmt.Errorf("write as JSON: %w", err)
+	}
+	if err := row.CheckWrittenJSON(buf.Bytes()[len(dst):], v); err != nil && o.rules.RefusesRisks() {
 		return dst, fmt.Errorf("write as JSON: %w", err)
 	}
 	return bytes.TrimSuffix(buf.Bytes(), []byte{'\n'}), nil
@@ -148,19 +175,22 @@ func tabbed[T any](o *Options) (formatter[T], error) {
 	if err != nil {
 		return nil, fmt.Errorf("%v cannot be written as a line of text: %w: give the sink files.JSON or files.Format", reflect.TypeFor[T](), err)
 	}
+	lone := columnOf(reflect.ValueOf(place).Elem()) != nil
 	return func(dst []byte, v T) ([]byte, error) {
 		*place = v
-		start := len(dst)
 		for i, column := range columns {
 			if i > 0 {
 				dst = append(dst, '\t')
 			}
+			start := len(dst)
 			var err error
 			if dst, err = column(dst); err != nil {
 				return dst, err
 			}
+			if dst, err = o.endColumn(dst, start, lone); err != nil {
+				return dst, err
+			}
 		}
-		o.watchTabs(dst[start:], len(columns))
 		return dst, nil
 	}, nil
 }
@@ -316,16 +346,17 @@ func jsonOf[T any](o *Options) (formatter[T], error) {
 	return func(dst []byte, v T) ([]byte, error) { return write(dst, &v) }, nil
 }
 
-// watchedJSON returns an appendJSON that warns of the data which it leaves out.
+// watchedJSON returns an appendJSON that refuses a type whose data it leaves out.
 func (o *Options) watchedJSON() func(dst []byte, v any) ([]byte, error) {
 	var watch codec.JSONWatch
 	return func(dst []byte, v any) ([]byte, error) {
-		dst, err := appendJSON(dst, v)
-		if err != nil || o.warn == nil {
+		dst, err := o.appendJSON(dst, v)
+		if err != nil || !o.rules.RefusesRisks() {
 			return dst, err
 		}
 		if lost := watch.Lost(v, ""); lost != nil {
-			o.warn("files.JSON loses data: " + lost.Error())
+			watch = codec.JSONWatch{} // it reports each type only once
+			return dst, bolt.Permanent(fmt.Errorf("files.JSON loses data: %w", lost))
 		}
 		return dst, nil
 	}

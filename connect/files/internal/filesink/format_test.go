@@ -152,7 +152,7 @@ func TestJSONBytes(t *testing.T) {
 	must.Do(t, err)
 	for want, v := range map[string]entry{
 		`{"Key":"dGV4dA==","Name":"text"}`: {[]byte("text"), "text"},
-		`{"Key":"AP8=","Name":"\ufffd"}`:   {[]byte("\x00\xff"), "\xff"},
+		`{"Key":"AP8=","Name":""}`:         {[]byte("\x00\xff"), ""},
 		`{"Key":"","Name":"<é>"}`:          {[]byte{}, "<é>"},
 		`{"Key":null,"Name":"\"\n"}`:       {nil, "\"\n"},
 	} {
@@ -168,9 +168,12 @@ func TestJSONBytes(t *testing.T) {
 	}
 	rows, err := tupleFormatter(&Options{json: true})
 	must.Do(t, err)
-	line, err := rows(nil, bolttest.MustTuple("b s x", []byte("text"), "text", []byte("a\xff")))
-	if want := `{"b":"text","s":"text","x":"a\ufffd"}`; string(line) != want || err != nil {
+	line, err := rows(nil, bolttest.MustTuple("b s", []byte("text"), "text"))
+	if want := `{"b":"text","s":"text"}`; string(line) != want || err != nil {
 		t.Errorf("a tuple is written as %s, %v, want %s", line, err, want)
+	}
+	if line, err := rows(nil, bolttest.MustTuple("x", []byte("a\xff"))); err == nil {
+		t.Errorf("invalid text is written as %s", line)
 	}
 }
 

@@ -110,11 +110,11 @@ func (o *output) Prepare(ctx bolt.Context) error {
 	o.dir = filepath.Dir(o.path)
 	o.Attach(ctx, o.kind(), o)
 	o.names = o.namesFor(o.series())
-	o.state.Part, o.warn = 1, o.Notice
+	o.state.Part, o.rules = 1, rules.Rules(ctx.Task().Rules)
 	o.state.Lean = true
 	o.state.Run, o.operator = ctx.Task().Run, ctx.Task().Alias.Operator
-	if o.unwritten != nil {
-		o.Notice("the default format of the file sink loses data: " + o.unwritten.Error())
+	if o.unwritten != nil && o.rules.RefusesRisks() {
+		return bolt.Permanent(fmt.Errorf("the default format of the file sink loses data: %w", o.unwritten))
 	}
 	if o.roll.Every > 0 && o.Unreachable() {
 		o.Notice("RollEvery cannot end a part while no values come, since a wrapper gives the file sink a context of its own: pass on the one that Prepare gets")

@@ -10,6 +10,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/parts"
 	"github.com/askback/askback/internal/connector/sink"
+	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/tuple"
 )
 
@@ -20,12 +21,12 @@ type Option func(*Options)
 type Options struct {
 	single    bool
 	roll      parts.Roll
-	levels    []parts.Level     // of folders, from the top
-	extension *string           // nil: the format's, if wanted
-	extend    bool              // FormatExtension was given
-	warn      func(text string) // see watchTabs; nil until the task is prepared
-	warned    *atomic.Bool      // by any task of this process
-	unwritten error             // names the fields that the default format does not write; may be nil
+	levels    []parts.Level // of folders, from the top
+	extension *string       // nil: the format's, if wanted
+	extend    bool          // FormatExtension was given
+	rules     rules.Rules   // of the task
+	warned    *atomic.Bool  // by any task of this process
+	unwritten error         // names the fields that the default format does not write; may be nil
 	json      bool
 	format    any // a func(dst []byte, v V) []byte; nil: the default
 	buffer    int // bytes that are gathered for one write

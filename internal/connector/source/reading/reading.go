@@ -63,6 +63,8 @@ type Task interface {
 	// The caller then gives it up. Otherwise the call must fail, and its error will have the name.
 	// Record tells the source's record from all others; "" if the source does not know it.
 	Skips(step, record string, value []byte) bool
+	// MaySkip reports whether the user has named any value for Skips. Any goroutine may call it.
+	MaySkip() bool
 }
 
 // A StuckError is a failure at a place that this incarnation has not passed. Failures at one place
@@ -172,3 +174,4 @@ func (alone) GiveUp([]byte, error, bool) {}
 
 func (alone) RecordedVerdicts() (string, bool)  { return "", true }
 func (alone) Skips(string, string, []byte) bool { return false }
+func (alone) MaySkip() bool                     { return false }

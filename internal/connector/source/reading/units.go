@@ -1,7 +1,6 @@
 package reading
 
 import (
-	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -12,19 +11,20 @@ import (
 
 	"github.com/askback/askback/internal/status/facts"
 	"github.com/askback/askback/internal/stored"
+	"github.com/askback/askback/internal/stored/rules"
 )
 
 // A Bare is a field that gets a time or a decimal unconverted, as an integer gets a timestamp.
 type Bare struct {
 	Type, Path string // the name of the decoded type, and the way from that to the field
-	Name       string // of the field, for the warning
+	Name       string // of the field, for the error
 	Unit       string // the writer's; it is stored
 }
 
 // Units has the last unit of each Bare field, so that a change is noticed. A task keeps one in its position, against a
 // change across restarts. A format keeps one for all tasks of its process. The zero value is empty.
 //
-// Decoders are ahead of the position, and a change is not recorded. That does no harm: it decides only on a warning.
+// Decoders are ahead of the position, and a change is not recorded. That does no harm: it decides only on a failure.
 type Units struct {
 	mu     sync.Mutex
 	last   map[uint64]string // by the hash of the field
@@ -57,24 +57,27 @@ func (u *Units) stateEarlier(ctx context.Context) {
 	}
 }
 
-// Note warns if a field had another unit before, in a format's Units or in those of the task. The tasks of other
-// processes are compared through a fact. A decoder calls it once for each schema.
-func (u *Units) Note(ctx context.Context, b Bare, remedy string) {
+// Note returns an error if a field had another unit before, in a format's Units or in those of the task. The tasks of
+// other processes are compared through a fact. A decoder calls it once for each schema.
+func (u *Units) Note(ctx context.Context, b Bare, remedy string) error {
 	task, _ := ctx.Value(unitsKey{}).(taskUnits)
-	other := u.swap(hashOf(task.source, b.Type, b.Path), b.Unit)
+	replaces := !rules.FromContext(ctx).RefusesRisks()
 	field := hashOf(b.Type, b.Path)
+	var other string
+	if task.units != nil {
+		other = task.units.note(field, b.Unit, replaces)
+	}
+	if other == "" {
+		other = u.note(hashOf(task.source, b.Type, b.Path), b.Unit, replaces)
+	}
+	if other != "" {
+		const text = "field %.200s gets bare values, and was written both as %s and as %s: %s"
+		return fmt.Errorf(text, b.Name, other, b.Unit, remedy)
+	}
 	if task.source != "" {
 		facts.State(ctx, facts.Fact{Kind: facts.Unit, Subject: field, Digest: hashOf(b.Unit), Name: b.Name})
 	}
-	if task.units != nil {
-		other = cmp.Or(task.units.swap(field, b.Unit), other)
-	}
-	if other == "" {
-		return
-	}
-	const text = "field %.200s gets bare values, and was written both as %s and as %s: %s"
-	WarnOnce(ctx, fmt.Sprintf("the writer has changed the unit of %.200s", b.Name),
-		fmt.Errorf(text, b.Name, other, b.Unit, remedy))
+	return nil
 }
 
 func hashOf(texts ...string) uint64 {
@@ -85,16 +88,18 @@ func hashOf(texts ...string) uint64 {
 	return h.Sum64()
 }
 
-// swap sets the unit of a field, and returns the earlier one if that is another.
-func (u *Units) swap(field uint64, unit string) (other string) {
+// note sets the unit of a field. Unless it replaces units, it keeps and returns an earlier one that differs.
+func (u *Units) note(field uint64, unit string, replaces bool) (other string) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	other = u.last[field]
-	if other == unit {
-		return ""
+	switch other = u.last[field]; {
+	case other == unit:
+	case other == "" || replaces:
+		u.set(field, unit)
+	default:
+		return other
 	}
-	u.set(field, unit)
-	return other
+	return ""
 }
 
 func (u *Units) set(field uint64, unit string) {

@@ -22,7 +22,7 @@ func TestUnitsAreComparedAcrossProcesses(t *testing.T) {
 	} {
 		var stated facts.Set
 		ctx := WithUnits(facts.NewContext(t.Context(), &stated), "in", new(Units))
-		new(Units).Note(ctx, c.bare, "")
+		_ = new(Units).Note(ctx, c.bare, "")
 		if got := nimbus.Add(msgid.Alias{Operator: "in", Index: i}, stated.All()); len(got) != c.warnings {
 			t.Errorf("%v: the warnings are %q", c.bare, got)
 		}
@@ -48,11 +48,11 @@ func TestStoredUnitsAreCompared(t *testing.T) {
 		for i, its := range c.tasks {
 			units, stated := new(Units), new(facts.Set)
 			if its.stored != "" {
-				new(Units).Note(WithUnits(t.Context(), "in", units), Bare{Path: "at", Unit: its.stored}, "")
+				_ = new(Units).Note(WithUnits(t.Context(), "in", units), Bare{Path: "at", Unit: its.stored}, "")
 			}
 			ctx := WithUnits(facts.NewContext(t.Context(), stated), "in", units)
 			if its.reads != "" {
-				new(Units).Note(ctx, Bare{Path: "at", Name: "created", Unit: its.reads}, "")
+				_ = new(Units).Note(ctx, Bare{Path: "at", Name: "created", Unit: its.reads}, "")
 			}
 			got = append(got, nimbus.Add(msgid.Alias{Operator: "in", Index: i}, stated.All())...)
 		}
