@@ -348,7 +348,7 @@ func TestAnotherSnapshotFails(t *testing.T) {
 	putUpdate(b, topic, 2, `"name":"b"`)
 	w := newWatched(t).of(changeRows[person](b, topic)).becomes("{1,a} {2,b}")
 	const source = `"source":{"snapshot":"true","ts_ms":7,"lsn":7}`
-	putRows(b, topic, 0, `{"id":1}={"op":"r",`+source+`,"after":{"id":1,"name":"c"}}`)
+	putRows(b, topic, 0, `{"id":1}=`+described(`{"op":"r",%s,"after":{"id":1,"name":"c"}}`, source))
 	w.fails("another snapshot", "new topic", "kafka.AcceptLoss")
 	w.of(changeRows[person](b, topic, kafka.AcceptLoss)).becomes("{1,c} {2,b}")
 }
@@ -360,7 +360,7 @@ func TestKeyBecomesText(t *testing.T) {
 	for key, finds := range map[string]bool{"1": true, "1970-01-02": false} {
 		topic := b.Topic(1)
 		putUpdate(b, topic, 1, `"name":"a"`)
-		putRows(b, topic, 0, `{"id":"`+key+`"}={"op":"u","after":{"id":1,"name":"b"}}`)
+		putRows(b, topic, 0, `{"id":"`+key+`"}=`+described(`{"op":"u","after":{"id":1,"name":"b"}}`))
 		w := newWatched(t).of(changeRows[person](b, topic))
 		if finds {
 			w.was("{1,b}")

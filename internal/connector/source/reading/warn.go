@@ -2,7 +2,6 @@ package reading
 
 import (
 	"context"
-	"reflect"
 	"sync"
 	"time"
 
@@ -45,26 +44,6 @@ type namedTask struct {
 }
 
 func (t namedTask) Warn(what string, cause error) { t.WarnAs(t.step, what, cause) }
-
-// A Loss is the warning that a format loses fields of a type. A decoder or an encoder knows it when it is made, but
-// has a task to tell only at its first record. The zero value tells nothing.
-type Loss struct {
-	what   string
-	fields error
-}
-
-// LossOf returns the warning for a type. How is such as "read from JSON". Fields names those that are lost, or is nil.
-func LossOf(t reflect.Type, how string, fields error) Loss {
-	return Loss{t.String() + " loses data when it is " + how, fields}
-}
-
-// Tell warns at the first call.
-func (l *Loss) Tell(ctx context.Context) {
-	if l.fields != nil {
-		WarnOnce(ctx, l.what, l.fields)
-		l.fields = nil
-	}
-}
 
 // Logging returns a context for calls of a format that get none from their task.
 // Its warnings go to the logs of all runs.
