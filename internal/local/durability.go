@@ -19,8 +19,12 @@ import (
 // a power cut.
 const syncInterval = 5 * time.Second
 
-// logSyncPause lies between two syncs of the log. A busy sink would otherwise ask for thousands in a second.
-const logSyncPause = 2 * time.Millisecond
+// These pauses lie between two syncs of a stream. A busy job would otherwise make thousands in a second, each for a few
+// messages.
+const (
+	logSyncPause     = 2 * time.Millisecond
+	journalSyncPause = time.Millisecond
+)
 
 // syncsOnRequest reports whether the run syncs its store before it acts outside.
 func (c *Config) syncsOnRequest() bool { return c.Dir != "" && c.Durability != process }
@@ -62,7 +66,8 @@ func (r *run) syncLog(ctx context.Context, upTo checkpoint.Pos) error {
 
 // journalSyncer implements localrun.Run.Syncer.
 func (r *run) journalSyncer(stream string) func(context.Context, uint64) error {
-	syncer := r.server.Syncer(stream, 0, func(last uint64) { inventory.Acknowledge(r.opt.Dir, stream, last) })
+	writeReceipt := func(last uint64) { inventory.Acknowledge(r.opt.Dir, stream, last) }
+	syncer := r.server.Syncer(stream, journalSyncPause, writeReceipt)
 	return func(ctx context.Context, upTo uint64) error { return ofTask(syncer.Sync(ctx, upTo)) }
 }
 
