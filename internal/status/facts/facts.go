@@ -1,14 +1,14 @@
 // Package facts lets the tasks of an operator find out that they disagree, although they run in different processes.
 //
 // A task states a Fact in its Set, which comes in the context of its calls. Each heartbeat carries the facts, also
-// after the task has ended. Nimbus keeps a Comparison for each instance of a topology, and publishes its warnings,
-// or fails the topology.
+// after the task has ended. Nimbus keeps a Comparison for each instance of a topology, and fails the topology
+// if two tasks disagree.
 //
 // # Caveats
 //
 // A local run compares nothing here: tasks that share a process compare in its memory, and do so sooner.
 //
-// Facts are not stored. A restored task states them again when it comes to know them, and a new leader warns again.
+// Facts are not stored. A restored task states them again when it comes to know them.
 package facts
 
 import (
@@ -26,7 +26,7 @@ type Fact struct {
 	Kind    Kind   `json:"kind"`
 	Subject uint64 `json:"subject,string"` // a hash that tells the facts of a kind apart
 	Digest  uint64 `json:"digest,string"`  // a hash of what the task knows
-	Name    string `json:"name,omitempty"` // of the subject, for the warning; a Set marks it as private
+	Name    string `json:"name,omitempty"` // of the subject, for the error; a Set marks it as private
 	// Earlier tells that the task knows it only from its position. It may have no bearing on the present program, so
 	// it contradicts only a fact that is not Earlier.
 	Earlier bool `json:"earlier,omitempty"`
@@ -35,7 +35,7 @@ type Fact struct {
 // A Kind is a kind of fact. Its hashes never change their meaning, since an upgrade may keep the instance.
 type Kind string
 
-// The kinds of fact. Each has a text in warnings or failures.
+// The kinds of fact. Each has a text in failures.
 const (
 	Files Kind = "files" // the paths that files.Lines has listed
 	Unit  Kind = "unit"  // the writer's unit of a field that gets bare values

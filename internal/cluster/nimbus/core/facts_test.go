@@ -1,7 +1,6 @@
 package core_test
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -22,7 +21,7 @@ func (s stated) report(_ *cluster.Record, b *cluster.Heartbeat) {
 	}
 }
 
-func TestTasksThatDisagreeWarnOnce(t *testing.T) {
+func TestTasksThatDisagreeFail(t *testing.T) {
 	files := func(digest uint64) facts.Fact { return facts.Fact{Kind: facts.Files, Digest: digest} }
 	unit := func(field, digest uint64) facts.Fact {
 		return facts.Fact{Kind: facts.Unit, Subject: field, Digest: digest, Name: "at"}
@@ -40,20 +39,16 @@ func TestTasksThatDisagreeWarnOnce(t *testing.T) {
 		"a kind of the later": {stated{"lines.0": {Kind: "x"}}, stated{"lines.1": {Kind: "x", Digest: 1}}, ""},
 	} {
 		w := newWorld(t, "a", "b")
-		r := w.submit("words", 2)
+		w.submit("words", 2)
 		w.report = c.first.report
 		w.state[msgid.Alias{Operator: "lines"}] = "complete"
 		w.pass(2 * time.Second)
 		w.report = c.then.report
 		w.pass(2 * time.Second)
-		got := slices.DeleteFunc(w.events, func(e cluster.Event) bool { return e.Kind != cluster.Warning })
-		if w.core.Record("words").Status == cluster.Failed || len(got) != min(len(c.want), 1) {
-			t.Fatalf("%s: the warnings are %v", name, got)
-		}
-		for _, e := range got {
-			if !strings.Contains(e.Text, c.want) || strings.Contains(e.Text, "%!") || e.Instance != r.Instance {
-				t.Errorf("%s: the warning is %v", name, e)
-			}
+		r := w.core.Record("words")
+		failed := r.Status == cluster.Failed
+		if failed != (c.want != "") || !strings.Contains(r.Reason, c.want) || strings.Contains(r.Reason, "%!") {
+			t.Errorf("%s: it is %s: %s", name, r.Status, r.Reason)
 		}
 	}
 }
@@ -85,7 +80,7 @@ func TestInstancesAreNotCompared(t *testing.T) {
 	h.must(h.upgrade(program("b", 2)))
 	h.ends("")
 	h.pass(time.Second)
-	if h.published(cluster.Warning, "") {
+	if h.record().Status == cluster.Failed {
 		t.Errorf("the events are %v", h.events)
 	}
 }

@@ -49,7 +49,7 @@ func (c *Core) WorkerHeartbeat(now time.Time, b *cluster.Heartbeat) {
 	w.signs.add(&c.clock, now)
 	w.lastHeartbeat, w.heartbeat = now, b
 	t.countLost(b)
-	c.compareFacts(now, t, b)
+	t.compareFacts(b)
 	c.urgent = c.urgent || t.record.Handover != nil || onProbation(t.record) || t.record.Start.Flushes()
 }
 

@@ -74,7 +74,7 @@ func (u *Units) Note(ctx context.Context, b Bare, remedy string) error {
 		const text = "field %.200s gets bare values, and was written both as %s and as %s: %s"
 		return fmt.Errorf(text, b.Name, other, b.Unit, remedy)
 	}
-	if task.source != "" {
+	if task.source != "" && !replaces {
 		facts.State(ctx, facts.Fact{Kind: facts.Unit, Subject: field, Digest: hashOf(b.Unit), Name: b.Name})
 	}
 	return nil

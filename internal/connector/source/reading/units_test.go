@@ -12,19 +12,20 @@ import (
 func TestUnitsAreComparedAcrossProcesses(t *testing.T) {
 	var nimbus facts.Comparison
 	for i, c := range []struct {
-		bare     Bare
-		warnings int
+		bare  Bare
+		fails bool
 	}{
-		{Bare{Path: "at", Name: "at", Unit: "milliseconds"}, 0},
-		{Bare{Path: "at", Name: "AT", Unit: "milliseconds"}, 0},
-		{Bare{Path: "took", Name: "took", Unit: "seconds"}, 0},
-		{Bare{Path: "at", Name: "at", Unit: "seconds"}, 1},
+		{Bare{Path: "at", Name: "at", Unit: "milliseconds"}, false},
+		{Bare{Path: "at", Name: "AT", Unit: "milliseconds"}, false},
+		{Bare{Path: "took", Name: "took", Unit: "seconds"}, false},
+		{Bare{Path: "at", Name: "at", Unit: "seconds"}, true},
 	} {
 		var stated facts.Set
 		ctx := WithUnits(facts.NewContext(t.Context(), &stated), "in", new(Units))
 		_ = new(Units).Note(ctx, c.bare, "")
-		if got := nimbus.Add(msgid.Alias{Operator: "in", Index: i}, stated.All()); len(got) != c.warnings {
-			t.Errorf("%v: the warnings are %q", c.bare, got)
+		nimbus.Add(msgid.Alias{Operator: "in", Index: i}, stated.All())
+		if (nimbus.Failure != "") != c.fails {
+			t.Errorf("%v: the failure is %q", c.bare, nimbus.Failure)
 		}
 	}
 }
@@ -33,18 +34,15 @@ func TestUnitsAreComparedAcrossProcesses(t *testing.T) {
 func TestStoredUnitsAreCompared(t *testing.T) {
 	type task struct{ stored, reads string }
 	for _, c := range []struct {
-		tasks    [2]task
-		warnings int
+		tasks [2]task
+		fails bool
 	}{
-		{[2]task{{stored: "seconds"}, {reads: "milliseconds"}}, 1},
-		{[2]task{{reads: "milliseconds"}, {stored: "seconds"}}, 1},
-		{[2]task{{stored: "seconds"}, {reads: "seconds"}}, 0},
-		{[2]task{{stored: "seconds"}, {stored: "milliseconds"}}, 0}, // the field has got another type
+		{[2]task{{stored: "seconds"}, {reads: "milliseconds"}}, true},
+		{[2]task{{reads: "milliseconds"}, {stored: "seconds"}}, true},
+		{[2]task{{stored: "seconds"}, {reads: "seconds"}}, false},
+		{[2]task{{stored: "seconds"}, {stored: "milliseconds"}}, false}, // the field has got another type
 	} {
-		var (
-			nimbus facts.Comparison
-			got    []string
-		)
+		var nimbus facts.Comparison
 		for i, its := range c.tasks {
 			units, stated := new(Units), new(facts.Set)
 			if its.stored != "" {
@@ -54,10 +52,10 @@ func TestStoredUnitsAreCompared(t *testing.T) {
 			if its.reads != "" {
 				_ = new(Units).Note(ctx, Bare{Path: "at", Name: "created", Unit: its.reads}, "")
 			}
-			got = append(got, nimbus.Add(msgid.Alias{Operator: "in", Index: i}, stated.All())...)
+			nimbus.Add(msgid.Alias{Operator: "in", Index: i}, stated.All())
 		}
-		if len(got) != c.warnings || len(got) > 0 && !strings.Contains(got[0], "created") {
-			t.Errorf("%v: the warnings are %q", c.tasks, got)
+		if strings.Contains(nimbus.Failure, "created") != c.fails {
+			t.Errorf("%v: the failure is %q", c.tasks, nimbus.Failure)
 		}
 	}
 }
