@@ -179,7 +179,7 @@ func TestRefusedWhenBuilt(t *testing.T) {
 		"": func(_ *stream.Topology, in stream.Stream[tick]) {
 			stream.AssignTime(in.Isolate(), "time", tick.time, 0)
 		},
-		"declare their times with TimeBy": func(_ *stream.Topology, in stream.Stream[tick]) {
+		"declare them with TimeBy": func(_ *stream.Topology, in stream.Stream[tick]) {
 			names := stream.Map(stream.AssignTime(in, "time", tick.time, 0), "name", func(v tick) string { return v.Partition })
 			stream.KeyBy(names, func(s string) string { return s }).ExpireAfter(time.Hour).Count("count")
 		},

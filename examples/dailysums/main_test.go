@@ -50,7 +50,7 @@ func TestSampleAsPeopleSaveIt(t *testing.T) {
 		"German Excel":  {text: "\ufeffsep=;\r\nUmsatz;;;\r\n" + with(", ", ", ", ",", ";", "1234.", "1.234,", ".", ",", "2026-04-03", "03.04.2026", "\n", "\r\n") + ";;;\r\n"},
 		"UTF-16":        {text: string(unicodeText)},
 		"old Mac":       {text: with("\n", "\r", "é Müller,0", "e\u0301\u00a0Müller,0")},
-		"day or month":  {with("2026-04-03", "03/04/2026"), `sales.csv:9: column "Sold at": "03/04/2026 10:00:00" is ambiguous`},
+		"day or month":  {with("2026-04-03", "03/04/2026"), `sales.csv:9: column "Sold at": "…" is ambiguous`},
 		"Windows-1252":  {with("é", "\xe9"), "format.Windows1252()"},
 		"row of totals": {sample + "Total,,1567.04,21\n", "row of totals"},
 		"row of units":  {with("Items\n", "Items\n,,EUR,pieces\n"), "row of units"},

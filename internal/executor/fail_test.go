@@ -132,9 +132,9 @@ func TestExecuteFails(t *testing.T) {
 			if !errors.As(err, &at) || at.Alias.String() != "middle.0" || at.ID.String() != "numbers.0>middle.0#51" || at.Tuple != "{n: 50}" {
 				t.Fatal(err)
 			}
-			for _, part := range []string{`operator "middle"`, "task middle.0", "numbers.0>middle.0#51", "{n: 50}", name} {
-				if !strings.Contains(err.Error(), part) {
-					t.Errorf("%q does not name %q", err, part)
+			for _, part := range []string{`operator "middle"`, "task middle.0", "numbers.0>middle.0#51", name} {
+				if !strings.Contains(err.Error(), part) || strings.Contains(err.Error(), at.Tuple) {
+					t.Errorf("%q must name %q, and no value", err, part)
 				}
 			}
 			i := h.tasks["middle.0"].Info()

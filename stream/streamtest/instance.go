@@ -9,6 +9,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/channel"
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/keyed/changelog"
 	"github.com/askback/askback/internal/lifecycle"
@@ -271,9 +272,9 @@ func (h *Harness) failed(s *slot, err error) {
 	case errors.As(err, &panicked) && !s.panicked: // as in production; then the error names the step, too
 		s.panicked = true
 	case errors.As(err, &named):
-		h.err = err
+		h.err = failure.Reveal(err) // the values of a test are not private
 	default:
-		h.err = fmt.Errorf("task %v: %w", s.task.Alias, err)
+		h.err = fmt.Errorf("task %v: %w", s.task.Alias, failure.Reveal(err))
 	}
 }
 

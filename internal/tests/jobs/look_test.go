@@ -90,11 +90,13 @@ func shop(t *testing.T, dir string) *stream.Topology {
 	name := func(s lookSale) string { return s.Shop }
 	keyed, sum := stream.KeyBy(timed, name), stream.Sum(func(s lookSale) int { return s.Sum })
 	onlyA := stream.KeyBy(stream.Filter(timed, "only", func(s lookSale) bool { return s.Shop == "a" }), name)
-	into(dir, "count", keyed.Count("count").Parallel(3))
-	into(dir, "reduce", stream.Reduce(stream.KeyBy(timed, func(s lookSale) lookTill { return lookTill{s.Shop[:1], s.Sum%2 == 1} }), "reduce", func(_, s lookSale) lookSale { return lookSale{Sum: s.Sum} }).Parallel(2))
+	keyed.Count("count").Parallel(3) // the input never ends, so these three emit nothing
+	byTill := stream.KeyBy(timed, func(s lookSale) lookTill { return lookTill{s.Shop[:1], s.Sum%2 == 1} })
+	stream.Reduce(byTill, "reduce", func(_, s lookSale) lookSale { return lookSale{Sum: s.Sum} }).Parallel(2)
+	stream.AggregateWindow(stream.Window(onlyA, stream.AllTime()).DropLate(), "ever", sum).Parallel(2)
 	for name, windows := range map[string]stream.Windows{
 		"minutes": stream.Tumbling(time.Minute), "hops": stream.Hopping(90*time.Second, time.Minute), "sessions": stream.Sessions(time.Minute),
-		"days": stream.Days(must.Get(time.LoadLocation("Europe/Berlin"))), "months": stream.Months(time.UTC), "ever": stream.AllTime(),
+		"days": stream.Days(must.Get(time.LoadLocation("Europe/Berlin"))), "months": stream.Months(time.UTC),
 	} {
 		into(dir, name, stream.AggregateWindow(stream.Window(onlyA, windows).DropLate(), name, sum).Parallel(2))
 	}

@@ -35,7 +35,7 @@ func TestRestartAfterKillWithEditedEnvironment(t *testing.T) {
 	p := newPod(t)
 	for i := range 4 {
 		p.env = []string{fmt.Sprint("LABEL=v", i)}
-		p.start("")
+		p.start("", "--env=LABEL")
 		for range 2 {
 			if !p.flows() {
 				t.Fatalf("after kill %d the job should go on with the new setting:\n%s", i, p.log())

@@ -15,19 +15,16 @@ import (
 	"github.com/askback/askback/internal/testkit/must"
 )
 
-// The directory is lost, and the service starts again as it always does. That removes no backup.
+// The directory is lost, and the user lets the job start empty. That removes no backup.
 func TestEmptyStartKeepsBackups(t *testing.T) {
 	t.Parallel()
 	j, dir := newJob(t), t.TempDir()
-	backUp := func(rounds, tasks, lines int, more ...askback.Option) (files []string, warning string) {
+	backUp := func(rounds, tasks, lines int, more ...askback.Option) []string {
 		var saved atomic.Int64
 		var health askback.Health
 		j.until = func() bool { return saved.Load() > 3 }
 		j.must(keyed(j, rounds, tasks, sale.shop), append(more, askback.WithHealth(&health),
 			askback.WithSavepointEvery(dir, 20*time.Millisecond, 2), askback.OnEvent(func(e askback.Event) {
-				if strings.Contains(e.String(), "starts empty") {
-					warning = e.String()
-				}
 				if e.Kind == askback.Saved && j.written() == lines && saved.Add(1) == 1 {
 					page := httptest.NewRecorder()
 					health.Metrics().ServeHTTP(page, httptest.NewRequest("GET", "/metrics", nil))
@@ -36,23 +33,24 @@ func TestEmptyStartKeepsBackups(t *testing.T) {
 					}
 				}
 			}))...)
-		return must.Get(filepath.Glob(filepath.Join(dir, "*"))), warning
+		return must.Get(filepath.Glob(filepath.Join(dir, "*")))
 	}
 	backUp(1, 1, 8)
-	good, warning := backUp(2, 2, 8) // a restart and a rescale stay in the history
-	if len(good) != 2 || warning != "" {
-		t.Fatalf("one history has left %v, and warns %q", good, warning)
+	good := backUp(2, 2, 8) // a restart and a rescale stay in the history
+	if len(good) != 2 {
+		t.Fatalf("one history has left %v", good)
+	}
+	empty := askback.WithIfLost(askback.LostEmpty)
+	j.dir = t.TempDir()
+	all := backUp(0, 1, 0, empty)
+	if len(all) != 4 || !slices.Equal(all[:2], good) {
+		t.Fatalf("an empty start beside %v has left %v", good, all)
 	}
 	j.dir = t.TempDir()
-	all, warning := backUp(0, 1, 0)
-	if len(all) != 4 || !slices.Equal(all[:2], good) || !strings.Contains(warning, good[1]) {
-		t.Fatalf("an empty start beside %v has left %v, and warns %q", good, all, warning)
-	}
-	j.dir = t.TempDir()
-	backUp(3, 1, 8, askback.WithSavepoint(good[1]))
+	backUp(3, 1, 8, askback.WithSavepoint(good[1]), empty)
 	j.want(eight("s%d 3")...)
-	if now, warning := backUp(3, 1, 0); len(now) != 6 || !slices.Equal(now[:4], all) || warning != "" {
-		t.Errorf("a restore beside %v has left %v, and warns %q", all, now, warning)
+	if now := backUp(3, 1, 0); len(now) != 6 || !slices.Equal(now[:4], all) {
+		t.Errorf("a restore beside %v has left %v", all, now)
 	}
 }
 

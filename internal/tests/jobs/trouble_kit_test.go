@@ -92,7 +92,11 @@ func (j *job) written() int {
 func (j *job) begin() ([]askback.Option, func() bool) {
 	feeds, until := j.feeds, j.until
 	j.feeds, j.until, j.lines = nil, nil, nil
-	return []askback.Option{askback.WithDir(j.dir)}, func() bool {
+	var dir askback.Option // none for a job on a server
+	if j.dir != "" {
+		dir = askback.WithDir(j.dir)
+	}
+	return []askback.Option{dir}, func() bool {
 		unread := slices.ContainsFunc(feeds, func(b *atomic.Bool) bool { return !b.Load() })
 		return !unread && (until == nil || until())
 	}

@@ -79,7 +79,7 @@ func TestLiveInputAfterHistory(t *testing.T) {
 	for name, c := range map[string]timedCase{
 		"timers":   {alarms, []string{"a 3 late=false", "a 4 late=false", "a 5 late=false", "b 1 late=false", "quiet again", "quiet b"}},
 		"windows":  {countedIn(stream.Tumbling(10 * time.Second)), []string{"a 1000 2"}}, // that of b was emitted
-		"sessions": {countedIn(stream.Sessions(10 * time.Second)), []string{"a 1000 2", "b 3 1"}},
+		"sessions": {countedIn(stream.Sessions(10 * time.Second)), []string{"a 1000 2"}}, // b is late
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -166,7 +166,8 @@ func TestEventTimeCanBeTakenBack(t *testing.T) {
 			in := append(sales("a", 1, 2), sales("wrong", far, far+1)...)
 			program := func(in []sale) *stream.Topology {
 				top := stream.New("job")
-				to(j, c.step(stream.AssignTime(from(j, top, "in", in...), "clock", sale.at, 0)))
+				timed := stream.AssignTime(from(j, top, "in", in...), "clock", sale.at, 0)
+				to(j, c.step(timed.MaxAhead(2*far*time.Second)))
 				return top
 			}
 			j.must(program(in))
