@@ -250,7 +250,7 @@ func (s *Server) run() error {
 		NoLog:             true,
 		JetStream:         true,
 		StoreDir:          s.dir,
-		SyncAlways:        opts.SyncAlways || opts.SyncOnRequest && !isKnownServer(),
+		SyncAlways:        opts.SyncAlways || opts.SyncOnRequest && !s.groupsSyncs(),
 		SyncInterval:      opts.SyncInterval,
 		MaxPayload:        int32(opts.MaxPayload),
 		JetStreamMaxStore: cmp.Or(opts.StoreLimit, unlimited),
@@ -285,13 +285,7 @@ func (s *Server) run() error {
 	case !n.ReadyForConnections(startTimeout):
 		return fmt.Errorf("%w within %v: %s", ErrStart, startTimeout, said.last())
 	}
-	if opts.SyncOnRequest && isKnownServer() {
-		for _, store := range storesOf(s) {
-			if store.IsValid() {
-				syncReplacedFiles(store.Interface())
-			}
-		}
-	}
+	s.syncReplacedFiles()
 	return nil
 }
 

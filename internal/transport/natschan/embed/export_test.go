@@ -11,6 +11,9 @@ func EndJetStream(s *Server) error {
 	return n.ShutdownJetStream()
 }
 
+// GroupingServer is the version of the server whose syncs are grouped.
+var GroupingServer = &groupingServer
+
 // SyncsReplacedFiles reports whether the server's field for that is set for a stream.
 func SyncsReplacedFiles(s *Server, stream string) bool {
 	store := reflect.ValueOf(storeOf(s, stream)).Elem()

@@ -19,6 +19,7 @@ func (s *Server) Sync() error {
 	if s.temp {
 		return nil
 	}
+	s.syncReplacedFiles() // of the streams that were made since the last call
 	err := filepath.WalkDir(filepath.Join(s.dir, "jetstream"), func(path string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"math"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -26,8 +25,15 @@ import (
 //
 // The server also replaces whole files: a block from which messages were purged, and the settings of a stream. A power
 // cut could then take what had been synced in the old file. Its private field syncOnFlush, which it sets for replicated
-// streams, makes it sync such a file before the rename. So this file sets that field. A server of another minor
-// version than knownServer syncs each message instead.
+// streams, makes it sync such a file before the rename. So this file sets that field.
+
+// groupingServer is the only version of the server of which that is known: a patch release may change its store too.
+// A user's module can require another one, which then syncs each write by itself. Read the new filestore.go before
+// you raise this. A test changes it.
+var groupingServer = "2.15.3"
+
+// groupsSyncs reports whether the server leaves it to Syncers to sync its messages.
+func (s *Server) groupsSyncs() bool { return s.opts.SyncOnRequest && server.VERSION == groupingServer }
 
 // A Syncer puts the messages of one stream on the disk when a caller needs that. One sync serves all who wait.
 // It has no goroutine, and is safe for concurrent use.
@@ -56,9 +62,6 @@ func (s *Server) Syncer(stream string, pause time.Duration, synced func(last uin
 
 // Sync returns when the messages that the stream has now are on the disk, or at least those up to a sequence number.
 func (y *Syncer) Sync(ctx context.Context, upTo uint64) error {
-	if !isKnownServer() {
-		return nil
-	}
 	store := storeOf(y.server, y.stream)
 	if store == nil { // the server restarts, or the stream is gone
 		return y.server.Sync()
@@ -84,9 +87,6 @@ func (y *Syncer) Sync(ctx context.Context, upTo uint64) error {
 
 // Last returns a sequence number up to which the stream's messages are on the disk.
 func (y *Syncer) Last() uint64 {
-	if !isKnownServer() {
-		return math.MaxUint64
-	}
 	store := storeOf(y.server, y.stream)
 	y.mu.Lock()
 	defer y.mu.Unlock()
@@ -120,7 +120,6 @@ func (y *Syncer) syncBlocks(store server.StreamStore) error {
 	dir := filepath.Join(streamsOf(y.server.dir), y.stream, "msgs")
 	blocks, newest, err := blocksFrom(dir, y.block)
 	if store != y.store || err != nil || len(blocks) == 0 { // a purge of all messages replaces the directory
-		syncReplacedFiles(store)
 		y.block = newest
 		return y.server.Sync()
 	}
@@ -176,11 +175,18 @@ func storeOf(s *Server, name string) (store server.StreamStore) {
 	return nil
 }
 
-// syncReplacedFiles makes a store sync each file with which it replaces another.
-func syncReplacedFiles(store any) {
-	v := reflect.Indirect(reflect.ValueOf(store))
-	field := fieldOf[atomic.Bool](v.Type(), "syncOnFlush")
-	if field != nil { // else the stream is in memory
-		field(v).Store(true)
+// syncReplacedFiles makes each store sync a file with which it replaces another.
+func (s *Server) syncReplacedFiles() {
+	if !s.groupsSyncs() {
+		return
+	}
+	for _, store := range storesOf(s) {
+		if store = reflect.Indirect(store); !store.IsValid() {
+			continue
+		}
+		field := fieldOf[atomic.Bool](store.Type(), "syncOnFlush")
+		if field != nil { // else the stream is in memory
+			field(store).Store(true)
+		}
 	}
 }

@@ -61,7 +61,7 @@ func TestSyncer(t *testing.T) {
 			t.Errorf("%d syncs up to message %d, want 1 up to 21", syncs.Load(), syncer.Last())
 		}
 
-		// This fails if a new nats-server has another field: read its filestore.go before you raise knownServer.
+		// This fails with a new nats-server: read its filestore.go before you raise groupingServer.
 		if !embed.SyncsReplacedFiles(s, "S") {
 			t.Error("the server does not sync a block that it writes anew")
 		}
