@@ -8,9 +8,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+
 	"github.com/askback/askback"
 	"github.com/askback/askback/connect/journal"
 	"github.com/askback/askback/format"
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/natstest"
 )
 
 type gitPush struct{ Text string }
@@ -27,6 +32,21 @@ func pushes() *journal.WebhookSource[gitPush] {
 func TestPushOf22MB(t *testing.T) {
 	h, p := startHook(t, pushes().Journal(journal.Options{Timeout: time.Minute})), pushOf(22e6)
 	h.post(200, `"lines":1`, p.body())
+	h.finish(p.String())
+}
+
+// A leaf node closes its link at an answer above max_payload, and the server answers with a message in base64.
+func TestRequestFitsIntoAnAnswer(t *testing.T) {
+	s := natstest.Serve(t, &server.Options{Host: "127.0.0.1", Port: -1, JetStream: true, StoreDir: t.TempDir()})
+	natstest.Ready(t, s)
+	nc := must.Get(nats.Connect(s.ClientURL()))
+	t.Cleanup(nc.Close)
+	h, p := startHook(t, pushes().Conn(nc).Journal(journal.Options{Stream: "pushes"})), pushOf(900e3)
+	h.post(200, `"lines":1`, p.body())
+	answer := must.Get(nc.Request("$JS.API.STREAM.MSG.GET.pushes", []byte(`{"seq":1}`), time.Minute))
+	if size := int64(len(answer.Data)); size < 1000 || size > nc.MaxPayload() {
+		t.Errorf("the first message comes in %d bytes: %.200s", size, answer.Data)
+	}
 	h.finish(p.String())
 }
 

@@ -30,7 +30,8 @@ func (m *request) kind() string { return m.Header.Get(kindHeader) }
 
 // widen sets the limits of a journal whose requests may have parts.
 func (j *Journal) widen(given *Options, stream *jetstream.StreamConfig, maxRecord int) {
-	if j.longest = int(j.nc.MaxPayload()) - headroom; stream.MaxMsgSize > 0 {
+	// The server answers with a message in base64, and a leaf node closes its link at an answer above max_payload.
+	if j.longest = int(j.nc.MaxPayload()) / 2; stream.MaxMsgSize > 0 {
 		j.longest = min(j.longest, int(stream.MaxMsgSize)-headroom)
 	}
 	most, by := int64(maxRecord), sizes.Flag

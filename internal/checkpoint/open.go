@@ -16,7 +16,7 @@ type Options struct {
 	// AtLeast is the lowest incarnation to begin: the count of the process that assigns tasks. The log's own count may be
 	// behind it after a loss of the newest entries.
 	AtLeast msgid.Incarnation
-	// MaxRecord is the largest record of a snapshot in bytes; default 256 KiB, and never more than the log
+	// MaxRecord is the largest record of a snapshot in bytes; default 256 KiB, and at most half of what the log
 	// takes. Determinant records wait behind one such append, hence no larger by default.
 	MaxRecord int
 	// ID names this writer among all that ever open the alias; default: stored.NewWriter. A simulation sets it.

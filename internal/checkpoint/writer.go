@@ -69,7 +69,8 @@ func newWriter(log Log, alias msgid.Alias, opt Options) *Writer {
 		opt.MaxRecord = 256 << 10
 	}
 	w := &Writer{log: log, alias: alias, seed: seedOf(alias), opt: opt}
-	w.opt.MaxRecord = max(min(opt.MaxRecord, w.log.MaxEntry()), minRecord)
+	// NATS answers with a record in base64, and that must fit into a message too.
+	w.opt.MaxRecord = max(min(opt.MaxRecord, w.log.MaxEntry()/2), minRecord)
 	return w
 }
 
