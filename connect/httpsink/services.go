@@ -4,17 +4,19 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/url"
+	"regexp"
 )
 
 // Elasticsearch returns the settings that add values of format.JSON to an index or a data stream of Elasticsearch or
 // OpenSearch, given the address of the server. Add the login. A document that does not fit the mapping is rejected,
-// and one that meets a full queue is sent again.
+// also if a failure store keeps it. One that meets a full queue or a closed index is sent again.
 //
 // The idempotency key is the document's id, so a repeated value is dropped. That holds within one index: behind an
 // alias or a data stream that has rolled over meanwhile, the value is there twice.
 func Elasticsearch(address, index string) Config {
+	const fields = "items.*.status,items.*.error,items.*.failure_store"
 	return Config{
-		URL:    extend(address, "/"+index+"/_bulk", url.Values{"filter_path": {"items.*.status,items.*.error"}}),
+		URL:    extend(address, "/"+index+"/_bulk", url.Values{"filter_path": {fields}}),
 		Header: http.Header{"Content-Type": {"application/x-ndjson"}},
 		Gzip:   true, Body: bulkBody, Outcomes: bulkOutcomes,
 	}
@@ -31,20 +33,31 @@ func bulkBody(dst []byte, values []Value) []byte {
 	return dst
 }
 
+// indexFault matches the errors with status 400 that no document causes: the index is closed, has an invalid name, or
+// would exceed the limit of shards, or an alias has no index to write to.
+var indexFault = regexp.MustCompile(
+	`"type":"(index_closed|invalid_index_name|validation)_exception"|"reason":"no write index is defined`)
+
 func bulkOutcomes(_ int, body []byte, _ int) (each []Outcome) {
 	var answer struct {
 		Items []struct {
 			Create struct {
-				Status int
-				Error  json.RawMessage
+				Status       int
+				Error        json.RawMessage
+				FailureStore string `json:"failure_store"`
 			}
 		}
 	}
 	_ = json.Unmarshal(body, &answer) // without outcomes, no value counts as accepted
 	for _, item := range answer.Items {
 		o := Outcome{Status: item.Create.Status, Reason: string(item.Create.Error)}
-		if o.Status == http.StatusConflict { // the index has a document with that key
+		switch {
+		case o.Status == http.StatusConflict: // the index has a document with that key
 			o.Status = http.StatusOK
+		case item.Create.FailureStore == "used": // the status is 201
+			o = Outcome{Status: http.StatusBadRequest, Reason: "the document has gone to the stream's failure store"}
+		case o.Status == http.StatusBadRequest && indexFault.MatchString(o.Reason):
+			o.Status = http.StatusServiceUnavailable
 		}
 		each = append(each, o)
 	}

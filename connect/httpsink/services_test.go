@@ -98,6 +98,31 @@ func TestElasticsearch(t *testing.T) {
 	}
 }
 
+// The index is closed at first. Then a failure store takes one document, which only a field of the answer tells.
+func TestElasticsearchStatusMisleads(t *testing.T) {
+	t.Parallel()
+	stored, closed := 0, true
+	url, stop := mock(t, func(w http.ResponseWriter, r *http.Request, body []byte) {
+		item := `"status":201`
+		switch {
+		case closed:
+			closed, item = false, `"status":400,"error":{"type":"index_closed_exception","reason":"closed"}`
+		case !bytes.Contains(body, []byte(`{"N":2}`)):
+			stored++
+		case strings.Contains(r.URL.Query().Get("filter_path"), "items.*.failure_store"):
+			item += `,"failure_store":"used"`
+		}
+		fmt.Fprintf(w, `{"items":[{"create":{%s}}]}`, item)
+	})
+	c := httpsink.Elasticsearch(url, "logs")
+	c.MaxValues = 1
+	j := declare(t, []event{{N: 1}, {N: 2}, {N: 3}}, jsonSink(c)).withDeadLetters().start()
+	j.finish()
+	if stop(); stored != 2 || len(j.dead) != 1 || !strings.Contains(j.dead[0].Reason, "failure store") {
+		t.Errorf("%d documents, dead letters %v", stored, j.dead)
+	}
+}
+
 // The mock keeps the fresh entries of a request, also if it refuses an old one.
 func TestLoki(t *testing.T) {
 	t.Parallel()
