@@ -32,6 +32,7 @@ type shelved struct {
 	at        time.Time
 	refusal   string // the code with which a GET fails
 	kmsKey    string // not "": it is under SSE-KMS
+	customer  bool   // that key is one for SSE-C
 }
 
 func (o *shelved) etag() string { return fmt.Sprintf(`"%x"`, md5.Sum([]byte(o.kmsKey+o.text))) }
@@ -84,7 +85,9 @@ func (s *shelf) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s3test.Fail(w, http.StatusForbidden, s.objects[i].refusal)
 	default:
 		w.Header().Set("ETag", s.objects[i].etag())
-		if s.objects[i].kmsKey != "" {
+		if s.objects[i].customer {
+			w.Header().Set("X-Amz-Server-Side-Encryption-Customer-Algorithm", "AES256")
+		} else if s.objects[i].kmsKey != "" {
 			w.Header().Set("X-Amz-Server-Side-Encryption", "aws:kms")
 		}
 		http.ServeContent(w, r, "", s.objects[i].at, strings.NewReader(s.objects[i].text))

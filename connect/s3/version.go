@@ -13,7 +13,7 @@ import (
 )
 
 // Watch reads each content of a key once. Another ETag proves another content only if both are hashes of the content.
-// They are not after a multipart upload, or under SSE-KMS.
+// They are not after a multipart upload, or under SSE-KMS or SSE-C.
 
 // leastMultipart is the least size of an upload with several parts.
 const leastMultipart = 5 << 20

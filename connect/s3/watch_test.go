@@ -361,6 +361,7 @@ func TestObjectGetsAnotherETag(t *testing.T) {
 		"another content":        {next: shelved{text: "b"}},
 		"another size under KMS": {next: shelved{text: "bb", kmsKey: "2"}},
 		"the same under KMS":     {next: shelved{text: "a", kmsKey: "2"}, fails: true},
+		"the same under SSE-C":   {next: shelved{text: "a", kmsKey: "2", customer: true}, fails: true},
 		"RereadChanged":          {next: shelved{text: "a", kmsKey: "2"}, reread: true},
 	} {
 		for _, others := range []int{0, 6} {

@@ -23,11 +23,13 @@ func (b *Bucket) Head(ctx context.Context, key string) (o Object, err error) {
 	return o, err
 }
 
-// HasOpaqueETag reports whether an object is under SSE-KMS, which gives each upload of one content another ETag.
+// HasOpaqueETag reports whether an object is under SSE-KMS or SSE-C, where equal contents get different ETags.
 func (b *Bucket) HasOpaqueETag(ctx context.Context, key string) (opaque bool, err error) {
 	err = b.Do(ctx, "look at", key, func(c *s3.Client) error {
 		out, err := c.HeadObject(ctx, &s3.HeadObjectInput{Bucket: &b.Name, Key: &key})
-		opaque = err == nil && strings.HasPrefix(string(out.ServerSideEncryption), "aws:kms")
+		if err == nil {
+			opaque = strings.HasPrefix(string(out.ServerSideEncryption), "aws:kms") || out.SSECustomerAlgorithm != nil
+		}
 		return err
 	})
 	return opaque, err
