@@ -46,9 +46,12 @@ func TestChangesFailsForUnsentRows(t *testing.T) {
 		{change: "VACUUM FULL p1"},
 		{change: "TRUNCATE p"},
 		{change: "TRUNCATE p", down: true},
+		{change: "INSERT INTO p VALUES (1, 1), (11, 1)"},
 		{change: "ALTER TABLE t ALTER n TYPE bigint USING n + 1", fails: true},
 		{change: "ALTER TABLE t DROP n, ADD n int DEFAULT 7", fails: true},
 		{change: "ALTER TABLE p ATTACH PARTITION filled FOR VALUES FROM (20) TO (30)", fails: true},
+		{change: "BEGIN; ALTER TABLE p ALTER n TYPE int USING n + 1; " +
+			"SAVEPOINT later; GRANT SELECT ON p1, p2, filled TO PUBLIC; COMMIT", fails: true},
 		{change: "TRUNCATE filled", fails: true},
 		{change: "ALTER TABLE p DETACH PARTITION p1", fails: true, down: true},
 	} {

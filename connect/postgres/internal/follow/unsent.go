@@ -61,6 +61,9 @@ func (r *reader) checkUnsent(ctx context.Context, t, before *source, was basis, 
 	if err != nil {
 		return err
 	}
+	if was.Versions != t.basis().Versions { // a change of a column may have made the files
+		kept = t
+	}
 	why := kept.unsentSince(was)
 	const text = "step %q emits nothing for rows of table %s that have changed outside of the log: %s"
 	switch {
@@ -82,7 +85,8 @@ func (r *reader) checkUnsent(ctx context.Context, t, before *source, was basis, 
 }
 
 // withoutCompaction returns a table in which the parts that VACUUM FULL or CLUSTER has rewritten have the files that
-// they had before. Only these two commands put rows into a new file that are older than the file.
+// they had before. Only these two commands put rows into a new file that are older than the file. But its age is
+// known only by its row in pg_class, which a later command may have updated.
 func (r *reader) withoutCompaction(ctx context.Context, t, before *source) (*source, error) {
 	const query = "SELECT EXISTS (SELECT FROM ONLY %s WHERE age(xmin) > " +
 		"(SELECT age(xmin) FROM pg_class WHERE oid = %d)) AS older"
