@@ -196,7 +196,8 @@ func importAPI(account, to *jwt.AccountClaims, p natscluster.Subjects, api strin
 	to.AddMapping(from, jwt.WeightedMapping{Subject: jwt.Subject(local)})
 }
 
-// pass exports a subject from one account, and imports it into the other.
+// pass exports a subject from one account, and imports it into the other. That of a service needs a wildcard: else the
+// server would pass on an answer that a client has directed there.
 func pass(from, to *jwt.AccountClaims, e *jwt.Export) {
 	e.Name = string(e.Subject)
 	same := func(x *jwt.Export) bool { return x.Subject == e.Subject && x.Type == e.Type }

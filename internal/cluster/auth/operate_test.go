@@ -9,6 +9,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/internal/checkpoint/natslog"
+	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/testkit/must"
 )
 
@@ -18,6 +19,26 @@ func TestUsersCannotRedirectAnswers(t *testing.T) {
 	y := newYard(t, 1)
 	setup(t, y.as(t, "nimbus"), 1)
 	checkNoRedirect(t, y)
+}
+
+// Nimbus does not see the reply subject that a user has named, so the server alone keeps its answer from coming back
+// as a request of a higher role.
+func TestAnswerOfNimbusIsNoRequest(t *testing.T) {
+	t.Parallel()
+	y := newYard(t, 1)
+	nimbus, view := y.as(t, "nimbus"), y.as(t, "view")
+	requests := must.Get(nimbus.SubscribeSync(string(p) + ".api.>"))
+	must.Do(t, nimbus.FlushTimeout(timeout))
+	list := p.UserAPI(cluster.View, cluster.VerbList, view.user.Key())
+	for _, reply := range []string{p.UserAPI(cluster.Operate, cluster.VerbKill, view.user.Key()), view.NewInbox()} {
+		must.Do(t, view.PublishRequest(list, reply, nil))
+		m := must.Get(requests.NextMsg(timeout))
+		if m.Subject != list {
+			t.Fatalf("nimbus is asked on %s", m.Subject)
+		}
+		must.Do(t, m.Respond([]byte("{}")))
+		must.Do(t, nimbus.FlushTimeout(timeout))
+	}
 }
 
 func checkNoRedirect(t *testing.T, y *yard) {
