@@ -14,6 +14,7 @@ import (
 	"github.com/askback/askback"
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/faults"
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/topology"
@@ -82,7 +83,7 @@ func TestRepaired(t *testing.T) {
 				t.Fatalf("%v, %v", r, err)
 			}
 			for _, part := range bug.says {
-				if !strings.Contains(err.Error(), part) {
+				if !strings.Contains(failure.Reveal(err).Error(), part) {
 					t.Errorf("%v\ndoes not name %q", err, part)
 				}
 			}
@@ -343,7 +344,7 @@ func TestCulprit(t *testing.T) {
 			t.Run(fusion+"/"+name, func(t *testing.T) {
 				_, err := askback.Run(t.Context(), c.topology())
 				for _, part := range append(c.names, `topology "fused"`, "no such luck") {
-					if err == nil || !strings.Contains(err.Error(), part) {
+					if err == nil || !strings.Contains(failure.Reveal(err).Error(), part) {
 						t.Errorf("%.600v\ndoes not name %q", err, part)
 					}
 				}

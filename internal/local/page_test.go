@@ -31,6 +31,7 @@ func TestPageCountsValues(t *testing.T) {
 	var h askback.Health
 	server := httptest.NewServer(h.Page())
 	defer server.Close()
+	home := server.URL + "/" + h.PageKey()
 	ctx, stop := context.WithCancel(t.Context())
 	running, ended := make(chan *faults.Controller, 1), make(chan error, 1)
 	defer stop()
@@ -42,7 +43,7 @@ func TestPageCountsValues(t *testing.T) {
 	until := func(query, row string, wanted func(cells []string) bool) {
 		t.Helper()
 		for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
-			answer, err := server.Client().Get(server.URL + "/topology/timed" + query)
+			answer, err := server.Client().Get(home + "/topology/timed" + query)
 			must.Do(t, err)
 			page, err := io.ReadAll(answer.Body)
 			must.Do(t, err)

@@ -260,6 +260,7 @@ func TestPage(t *testing.T) {
 	var h askback.Health
 	server := httptest.NewServer(h.Page())
 	defer server.Close()
+	home := server.URL + "/" + h.PageKey()
 	ctx, stop := context.WithCancel(t.Context())
 	running := make(chan *faults.Controller, 1)
 	ended := make(chan error, 1)
@@ -273,9 +274,9 @@ func TestPage(t *testing.T) {
 	case err := <-ended:
 		t.Fatal(err)
 	}
-	tab := browser.Open(server.URL)
+	tab := browser.Open(home + "/")
 	tab.Until(`document.querySelector("article a")?.textContent === "shop"`)
-	tab.Go(server.URL + "/topology/shop")
+	tab.Go(home + "/topology/shop")
 	tab.Until(`document.querySelectorAll(".wide .node").length === 7 && /\/s/.test(document.querySelector("#operator-match").textContent)`)
 	if !run.Kill(msgid.Alias{Operator: "match", Index: 2}) {
 		t.Fatal("match.2 is not there to be killed")
@@ -285,7 +286,7 @@ func TestPage(t *testing.T) {
 	tab.Follow(".tabs a", "Recoveries")
 	tab.Until(`document.querySelector("tr[data-task='match.2']")`)
 	tab.Audit()
-	tab.Go(server.URL + "/topology/shop/match")
+	tab.Go(home + "/topology/shop/match")
 	tab.Until(`document.querySelectorAll("tr[data-of]").length === 4`)
 	tab.Shoot("operator")
 	tab.Audit()
