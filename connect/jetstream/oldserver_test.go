@@ -192,6 +192,7 @@ func logBesideMirror(t *testing.T, url string) {
 	last := must.Get(js.Stream(t.Context(), "askback-m")).CachedInfo().State.LastSeq
 	backup := must.Get(js.CreateStream(t.Context(), natsjs.StreamConfig{Name: "backup", Mirror: &natsjs.StreamSource{Name: "askback-m"}}))
 	untilSource(t, "the mirror has caught up", func() bool { return must.Get(backup.Info(t.Context())).State.LastSeq >= last })
+	must.Do(t, js.DeleteStream(t.Context(), "askback-m"))
 	for range 4 {
 		run()
 	}

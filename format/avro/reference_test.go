@@ -9,6 +9,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"reflect"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/sr/srfake"
@@ -116,6 +117,9 @@ func TestAgreesWithConfluent(t *testing.T) {
 			var untyped, back any
 			check("read as any", anyD.Decode(t.Context(), nil, theirs.Records[i], &untyped))
 			record, err := anyE.Append(t.Context(), nil, &untyped)
+			if err != nil && strings.Contains(err.Error(), "fits two branches") { // an any cannot name its branch
+				continue
+			}
 			check("write any", err)
 			if check("read any back", anyD.Decode(t.Context(), nil, record, &back)); show(back) != show(untyped) {
 				check("copy as any", fmt.Errorf("\n got %s\nwant %s", show(back), show(untyped)))

@@ -2,6 +2,7 @@ package avro
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"reflect"
 
@@ -42,6 +43,9 @@ func (n *node) inAny() reflect.Type {
 	return reflect.TypeOf(v)
 }
 
+// errTwins also ends the search of each union around the value, which must not take another branch because of it.
+var errTwins = errors.New("the value fits two branches")
+
 // check refuses a value that was written as one branch, and fits another. It uses the room behind out.
 func (w *twins) check(ctx context.Context, taken *node, out []byte, v reflect.Value, depth int) error {
 	if w == nil || ctx == quiet {
@@ -54,8 +58,8 @@ func (w *twins) check(ctx context.Context, taken *node, out []byte, v reflect.Va
 		}
 		_, err := o.write(quiet, out, v, depth)
 		if err == nil {
-			return row.Refuse(ctx, fmt.Errorf("the value fits two branches of %v, %v and %v: "+
-				"to choose its branch, use a struct with a pointer for each", w.union.branches, taken, o.node))
+			return row.Refuse(ctx, fmt.Errorf("%w of %v, %v and %v: "+
+				"to choose its branch, use a struct with a pointer for each", errTwins, w.union.branches, taken, o.node))
 		}
 	}
 	return nil

@@ -407,7 +407,7 @@ func (p *planner) unionWriter(n *node, t reflect.Type) (writer, error) {
 			if err == nil {
 				return out, twins.check(ctx, o.node, out, v, depth)
 			}
-			if errors.Is(err, errDeep) {
+			if errors.Is(err, errDeep) || errors.Is(err, errTwins) {
 				break
 			}
 		}
@@ -478,7 +478,7 @@ func (p *planner) mapInUnion(n *node, t reflect.Type, options []option) writer {
 					continue
 				}
 				switch more, failed := o.write(ctx, dst, v, depth); {
-				case errors.Is(failed, errDeep):
+				case errors.Is(failed, errDeep), errors.Is(failed, errTwins):
 					return nil, failed
 				case failed == nil && taken != nil:
 					return nil, fmt.Errorf("the map fits both %s and %s: put it into a map whose only key is the name of its branch", taken.name, o.name)
