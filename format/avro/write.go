@@ -407,13 +407,16 @@ func (p *planner) unionWriter(n *node, t reflect.Type) (writer, error) {
 			if err == nil {
 				return out, twins.check(ctx, o.node, out, v, depth)
 			}
-			if errors.Is(err, errDeep) || errors.Is(err, errTwins) {
+			if endsSearch(err) {
 				break
 			}
 		}
 		return out, err
 	}, nil
 }
+
+// endsSearch reports whether the error of one branch of a union rules out the others too.
+func endsSearch(err error) bool { return errors.Is(err, errDeep) || errors.Is(err, errTwins) }
 
 // choiceWriter writes the one field of a struct that is set, as its branch.
 func (p *planner) choiceWriter(n *node, t reflect.Type, choice []member) (writer, error) {
@@ -467,7 +470,8 @@ func (p *planner) mapInUnion(n *node, t reflect.Type, options []option) writer {
 	return func(ctx context.Context, dst []byte, v reflect.Value, depth int) (out []byte, err error) {
 		err = fmt.Errorf("no branch of %v has the keys of the map", n.branches)
 		if only := v.MapRange(); v.Len() == 1 && only.Next() && tagged[only.Key().String()] != nil {
-			if out, err = tagged[only.Key().String()](ctx, dst, only.Value(), depth); err == nil || errors.Is(err, errDeep) {
+			out, err = tagged[only.Key().String()](ctx, dst, only.Value(), depth)
+			if err == nil || endsSearch(err) {
 				return out, err
 			}
 		}
@@ -478,7 +482,7 @@ func (p *planner) mapInUnion(n *node, t reflect.Type, options []option) writer {
 					continue
 				}
 				switch more, failed := o.write(ctx, dst, v, depth); {
-				case errors.Is(failed, errDeep), errors.Is(failed, errTwins):
+				case endsSearch(failed):
 					return nil, failed
 				case failed == nil && taken != nil:
 					return nil, fmt.Errorf("the map fits both %s and %s: put it into a map whose only key is the name of its branch", taken.name, o.name)
