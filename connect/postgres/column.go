@@ -100,7 +100,7 @@ func (c columnType) integer() bool {
 func (c columnType) field(v reflect.Value) (any, error) {
 	x, err := c.value(v)
 	if x == nil && err == nil && c.notNull && (c.json() || c.textual && !c.array) && isDocument(v.Type()) {
-		return jsonOf(v)
+		return c.jsonOf(v)
 	}
 	return x, err
 }
@@ -149,7 +149,7 @@ func (c columnType) convert(v reflect.Value) (any, error) {
 		return nil, nil
 	case reflect.Interface:
 		if c.json() && !v.IsNil() && v.Elem().Kind() == reflect.String {
-			return jsonOf(v) // one of the values that JSON has, and no document
+			return c.jsonOf(v) // one of the values that JSON has, and no document
 		}
 		return c.convert(v.Elem())
 	case reflect.Pointer:
@@ -181,7 +181,7 @@ func (c columnType) convert(v reflect.Value) (any, error) {
 		}
 		b, err := x.MarshalText()
 		if err == nil && c.json() && !json.Valid(b) {
-			return jsonOf(v)
+			return c.jsonOf(v)
 		}
 		return c.text(string(b)), err
 	}
@@ -256,7 +256,7 @@ func (c columnType) time(t time.Time) (any, error) {
 		t = t.In(c.location)
 	}
 	if c.json() {
-		return jsonOf(reflect.ValueOf(t))
+		return c.jsonOf(reflect.ValueOf(t))
 	}
 	if text, ok := c.byLibrary(t); ok {
 		return text, nil
@@ -333,7 +333,12 @@ func isBytes(v reflect.Value) bool {
 	return (v.Kind() == reflect.Slice || v.Kind() == reflect.Array) && v.Type().Elem().Kind() == reflect.Uint8
 }
 
-func jsonOf(v reflect.Value) (string, error) {
-	b, err := json.Marshal(methodsOf(v))
+// jsonOf returns the JSON of a value, unless that would replace invalid text.
+func (c columnType) jsonOf(v reflect.Value) (string, error) {
+	x := methodsOf(v)
+	b, err := json.Marshal(x)
+	if err == nil && !c.lenient {
+		err = rowtype.CheckWrittenJSON(b, x)
+	}
 	return string(b), err
 }

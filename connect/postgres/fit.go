@@ -171,7 +171,7 @@ func (c columnType) intervalUnit() uint64 {
 
 // document returns the JSON of a value, unless that lacks some of its data.
 func (c columnType) document(v reflect.Value) (string, error) {
-	text, err := jsonOf(v)
+	text, err := c.jsonOf(v)
 	if err != nil || c.watch == nil {
 		return text, err
 	}

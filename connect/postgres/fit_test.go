@@ -4,9 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/decimal"
@@ -81,6 +84,19 @@ func TestValueIsKeptOrRefused(t *testing.T) {
 			check(t, s.core.describe(t.Context()))
 			check(t, s.Write(t.Context(), cell[any]{c.value}))
 		})
+	}
+}
+
+func TestDocumentKeepsItsText(t *testing.T) {
+	type note struct{ Text string }
+	for _, v := range []any{note{"\xff"}, map[string]int{"\xff": 1}, "\xff"} {
+		field := reflect.ValueOf(&v).Elem()
+		_, err := columnType{oid: pgtype.JSONBOID}.field(field)
+		if !strings.Contains(fmt.Sprint(err), "not UTF-8") || bolt.IsPermanent(err) {
+			t.Errorf("%#v: error %v, want a bad record", v, err)
+		}
+		_, err = columnType{oid: pgtype.JSONBOID, lenient: true}.field(field)
+		check(t, err)
 	}
 }
 

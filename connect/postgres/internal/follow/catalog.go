@@ -82,6 +82,8 @@ type column struct {
 	Declared, Collation uint32  // Declared is its own type
 	Labels              []label // if Base is an enum
 	origin
+
+	lenient bool // its documents are not checked; see rules.Rules.RefusesRisks
 }
 
 type part struct {
@@ -239,7 +241,7 @@ func (r *reader) describe(ctx context.Context) (tables []*source, err error) {
 		if !l.need(t.Kind == "r" || t.Kind == "p", "-- There is no table %s: create it, or correct its name.", t.Table) {
 			continue
 		}
-		t.findColumns()
+		t.findColumns(!r.refusesRisks())
 		if err := cmp.Or(t.checkFields(), t.checkOrder()); err != nil && r.refusesRisks() {
 			return nil, err
 		}
@@ -259,10 +261,12 @@ func (r *reader) describe(ctx context.Context) (tables []*source, err error) {
 }
 
 // findColumns finds those that the target reads, and their decoders.
-func (t *source) findColumns() {
+func (t *source) findColumns(lenient bool) {
 	for _, f := range t.Fields {
 		t.read = append(t.read, f.Column)
-		t.decoders = append(t.decoders, newDecoder(f.Type, t.column(f.Column)))
+		c := t.column(f.Column)
+		c.lenient = lenient
+		t.decoders = append(t.decoders, newDecoder(f.Type, c))
 	}
 	for _, key := range t.Key {
 		if !slices.Contains(t.read, key) {

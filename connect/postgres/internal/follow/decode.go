@@ -56,9 +56,9 @@ func ofDriver(t reflect.Type) bool {
 
 // nullable returns the decoder of an sql.Null type.
 func nullable(t reflect.Type, c column) decoder {
-	decode := newDecoder(row.Nullable(t), c)
+	decode, needsValue := newDecoder(row.Nullable(t), c), c.refusesNull(row.Nullable(t))
 	return func(to unsafe.Pointer, text []byte) error {
-		if text == nil {
+		if text == nil || needsValue && isJSONNull(text) {
 			return nil
 		}
 		held := row.Fill(reflect.NewAt(t, to).Elem())
@@ -106,13 +106,16 @@ func valueDecoder(t reflect.Type, c column) decoder {
 	at := func(to unsafe.Pointer) any { return reflect.NewAt(t, to).Interface() }
 	switch {
 	case kind == reflect.Pointer:
-		decode := newDecoder(t.Elem(), c)
+		decode, needsValue := newDecoder(t.Elem(), c), c.refusesNull(t.Elem())
 		return func(to unsafe.Pointer, text []byte) error {
+			if needsValue && isJSONNull(text) {
+				return nil
+			}
 			*(*unsafe.Pointer)(to) = reflect.New(t.Elem()).UnsafePointer()
 			return decode(*(*unsafe.Pointer)(to), text)
 		}
 	case c.json() && kind != reflect.String && !binary:
-		return document(t)
+		return document(t, c)
 	case c.time() && row.KindOf(t) == row.Time && (row.IsValue(t) || !row.Overrides(t, row.TextReader)):
 		return by(parseTime)
 	case c.is(pgtype.IntervalOID) && kind == reflect.Int64:
@@ -156,7 +159,7 @@ func valueDecoder(t reflect.Type, c column) decoder {
 	case c.Array && (kind == reflect.Slice || kind == reflect.Array) && c.Base != pgtype.BoxOID: // no comma parts boxes
 		return array(t, c)
 	case c.Textual && !c.Array && kind != reflect.Interface: // as the sink writes it
-		return document(t)
+		return document(t, c)
 	}
 	library := pgtype.NewMap()
 	return func(to unsafe.Pointer, text []byte) error {
@@ -165,10 +168,23 @@ func valueDecoder(t reflect.Type, c column) decoder {
 }
 
 // document returns the decoder of JSON.
-func document(t reflect.Type) decoder {
+func document(t reflect.Type, c column) decoder {
 	reader := row.ReadInJSON(t)
-	return func(to unsafe.Pointer, text []byte) error { return reader.Unmarshal(text, reflect.NewAt(t, to).Elem()) }
+	return func(to unsafe.Pointer, text []byte) error {
+		err := reader.Unmarshal(text, reflect.NewAt(t, to).Elem())
+		if err != nil || c.lenient {
+			return err
+		}
+		return reader.Check(text)
+	}
 }
+
+// refusesNull reports whether a type cannot take the document null of a column. A pointer to it then stays nil.
+func (c column) refusesNull(t reflect.Type) bool {
+	return c.json() && !c.lenient && row.RefusesJSONNull(t)
+}
+
+func isJSONNull(text []byte) bool { return string(bytes.TrimSpace(text)) == "null" }
 
 func integer(bits int, signed, numeric bool) decoder {
 	return func(to unsafe.Pointer, text []byte) (err error) {

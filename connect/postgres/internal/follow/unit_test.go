@@ -76,3 +76,32 @@ func TestValuesThatDoNotFit(t *testing.T) {
 		}
 	}
 }
+
+func TestDocumentIsKeptOrRefused(t *testing.T) {
+	type order struct {
+		Amount   int  `json:"amount"`
+		Discount int  `json:"discount,omitzero"`
+		Tip      *int `json:"tip"`
+	}
+	for _, c := range []struct {
+		text    string
+		want    any
+		refused bool
+	}{
+		{`{"amount": 1, "discount": null, "tip": null, "note": null}`, order{Amount: 1}, false},
+		{`null`, (*int)(nil), false},
+		{`null`, 0, true},
+		{`{"amount": null}`, order{}, true},
+		{`{"amuont": 1}`, order{}, true},
+		{`[1, null]`, []int{}, true},
+	} {
+		of := reflect.TypeOf(c.want)
+		got := reflect.New(of)
+		err := newDecoder(of, column{Base: pgtype.JSONBOID})(got.UnsafePointer(), []byte(c.text))
+		if (err != nil) != c.refused || err == nil && !reflect.DeepEqual(got.Elem().Interface(), c.want) {
+			t.Errorf("%s is read as %#v, with the error %v", c.text, got.Elem(), err)
+		}
+		earlier := newDecoder(of, column{Base: pgtype.JSONBOID, lenient: true})
+		must.Do(t, earlier(reflect.New(of).UnsafePointer(), []byte(c.text)))
+	}
+}
