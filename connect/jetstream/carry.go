@@ -23,6 +23,7 @@ func (t *task) Enter(left [][]byte, _ bool) error {
 		end     uint64
 		witness stamp
 	)
+	t.chosen = false
 	for i, data := range left {
 		if len(data) < len(leftForm) || string(data[:len(leftForm)]) != leftForm {
 			return reading.ErrOtherSource

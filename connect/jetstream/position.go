@@ -94,6 +94,7 @@ func (t *task) Seek(position []byte) error {
 		return err
 	}
 	t.span, t.cursor, t.batch = of, at, batch{}
+	t.chosen = false
 	t.units.Add(at.storedUnits)
 	return t.Close() // a reader that went on from elsewhere
 }

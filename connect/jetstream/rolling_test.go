@@ -7,7 +7,10 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/askback/askback/bolt/bolttest"
+	"github.com/askback/askback/internal/connector/source/position"
 	"github.com/askback/askback/spout"
+	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/stream"
 )
 
@@ -60,4 +63,41 @@ func TestStreamThatRolls(t *testing.T) {
 			g.Errorf("read %v: %v", got, err)
 		}
 	})
+}
+
+// A task in another process goes on from the position that was stored before the first message left.
+func TestSpanIsStoredBeforeOutput(t *testing.T) {
+	for name, c := range map[string]struct {
+		limit int64
+		first uint64
+	}{
+		"an end":             {0, 1},
+		"a front that rolls": {20, 16},
+	} {
+		onStage(t, name, func(s *jetstream.StreamConfig) { s.MaxMsgs = c.limit }, func(g *stage) {
+			open := func() stream.Reader[Message] {
+				r := Messages(g.config.Conn, "out").Ends().New()
+				g.Cleanup(func() { _ = taskOf(r).Close() })
+				ctx := bolttest.NewContext("in", 0, 1)
+				ctx.Who.Strategy.Name = strategy.Backtrack.String()
+				check(g, taskOf(r).Open(ctx))
+				return r
+			}
+			g.others(30)
+			first := open()
+			g.others(5)
+			for err := error(nil); !errors.Is(err, position.ErrAnchor); time.Sleep(time.Millisecond) {
+				err = first.Next(g.Context(), func(m Message) { g.Fatalf("message %d leaves before the anchor", m.Seq) })
+			}
+			restored := open()
+			check(g, restored.Seek(first.Position(nil)))
+			for _, r := range []stream.Reader[Message]{first, restored} {
+				var got []uint64
+				check(g, untilEnd(g.T, r, func(m Message) { got = append(got, m.Seq) }))
+				if len(got) == 0 || got[0] != c.first || got[len(got)-1] != 30 {
+					g.Errorf("read %v, want %d to 30", got, c.first)
+				}
+			}
+		})
+	}
 }

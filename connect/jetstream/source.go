@@ -106,8 +106,8 @@ func (s *Source[R]) From(seq uint64) *Source[R] { s.from = seq; return s }
 // Since leaves out the messages that the stream took before t. A restored task keeps the time that it had.
 func (s *Source[R]) Since(t time.Time) *Source[R] { s.since = t; return s }
 
-// Ends ends the input with the last message that there is when the first task opens. A task that opens later in
-// another process, or again before its first snapshot, also reads its share of the messages that have come since.
+// Ends ends the input with the last message that there is when the first task opens. Each task stores that end
+// before it emits. One that opens later in another process also reads its share of the messages that have come since.
 func (s *Source[R]) Ends() *Source[R] { s.ends = true; return s }
 
 // Endless reports whether the source never ends; see stream.Source.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/source"
+	"github.com/askback/askback/internal/connector/source/position"
 	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/spout"
@@ -26,6 +27,7 @@ type task struct {
 	index, parallel int
 	rules           rules.Rules
 	span            span
+	chosen          bool // the span is in no stored position; see anchor
 
 	cursor
 	units  reading.Units // of the values that it has decoded
@@ -58,6 +60,7 @@ func (t *task) Open(ctx bolt.Context) (err error) {
 		return err
 	}
 	t.rules, t.next = rules.Rules(ctx.Task().Rules), t.span.start
+	t.chosen = t.rules.RefusesRisks() && ctx.Task().Strategy.Name != ""
 	_, again := t.opened.LoadOrStore(t.index, true)
 	if again { // the incarnation before may have emitted the first messages
 		t.span.rolls = false
@@ -157,6 +160,10 @@ func (t *task) load() error {
 	if t.ended() {
 		return io.EOF
 	}
+	// At a front that rolls, only the first batch decides where the reading begins.
+	if undecided := t.span.rolls && t.next <= t.span.base; t.chosen && !undecided {
+		return t.anchor()
+	}
 	select {
 	case t.batch = <-t.reader.batches:
 	default:
@@ -169,10 +176,27 @@ func (t *task) load() error {
 		return bolt.Permanent(t.batch.err)
 	}
 	t.span = t.batch.span
+	if t.chosen {
+		return t.anchor()
+	}
 	if t.offset > 0 && t.batch.upTo >= t.next {
 		return t.resume()
 	}
 	return nil
+}
+
+var errAnchor = errors.Join(spout.ErrIdle, position.ErrAnchor)
+
+// anchor has the position stored before anything is emitted. A task that lost it would choose another start or end.
+// No snapshot is stored within a replay, so the log of an earlier release gets no anchor.
+func (t *task) anchor() error {
+	t.chosen = false
+	if len(t.batch.messages) > 0 {
+		t.next, t.passed = t.batch.messages[0].seq, t.batch.messages[0].passed
+	} else if t.batch.upTo >= t.next {
+		t.next, t.passed, t.batch.upTo = t.batch.upTo+1, t.batch.passed, 0
+	}
+	return errAnchor
 }
 
 // resume finds the message in the middle of which a restored task goes on. It is the first of the batch.
