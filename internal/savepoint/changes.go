@@ -31,7 +31,7 @@ const (
 	Rescaled  Action = "rescaled"
 	Converted Action = "converted"
 	Refused   Action = "refused"
-	Warning   Action = "warning" // the state moves, but the results may differ
+	Warning   Action = "warning" // the state moves; the detail tells what a removed step has missed, or a rollback needs
 )
 
 // Changes are the plan of changes from some state to a program.
@@ -48,9 +48,6 @@ func (all Changes) Err() error {
 	return errors.Join(errs...)
 }
 
-// inputEnded begins a warning that tells of the earlier run, and so of no change.
-const inputEnded = "its input had ended"
-
 // computedAnew is the detail of a derived table. Each start does that, whether the state moves or not.
 const computedAnew = "it is computed anew from its tables"
 
@@ -60,7 +57,7 @@ func (all Changes) Plain() bool {
 		if c.Action == Dormant {
 			return !strings.HasPrefix(c.Detail, stillDormant)
 		}
-		return (c.Action != Kept || c.Detail != "" && c.Detail != computedAnew) && !strings.HasPrefix(c.Detail, inputEnded)
+		return c.Action != Kept || c.Detail != "" && c.Detail != computedAnew
 	})
 }
 

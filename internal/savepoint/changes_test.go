@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/askback/askback/internal/stored/meaning"
 )
 
 func TestChangesAreAlignedText(t *testing.T) {
@@ -17,6 +19,40 @@ func TestChoicesThatContradict(t *testing.T) {
 	for renames, want := range map[string]string{"a=b b=a": "<nil>", "a": "write OLD=NEW", "a=a": "by itself", "a=b a=c": "to both", "a=c b=c": "of both", "d=e": "dropped and renamed"} {
 		if _, err := ParseChoices([]string{"d"}, strings.Fields(renames), nil); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: %v, want %q", renames, err, want)
+		}
+	}
+}
+
+func TestNewSourceAfterTheEndOfInput(t *testing.T) {
+	source := func(name string) Step { return Step{Name: name, Role: Source, Tasks: 1, Position: Position{Order: 1}} }
+	steps := func(reads ...string) []Step {
+		return []Step{
+			source("history"),
+			{Name: "join", Tasks: 1, Settings: meaning.Step{Kind: meaning.Join}, Position: Position{3, []string{"map"}}},
+			{Name: "map", Tasks: 1, Position: Position{2, reads}},
+			source("other"),
+		}
+	}
+	was := &Manifest{Steps: steps("history")}
+	was.Step("join").TimeEnded = true
+	for name, c := range map[string]struct {
+		steps   []Step
+		keep    []string
+		refused bool
+	}{
+		"the same input":  {steps("history"), nil, false},
+		"a source beside": {append(steps("history"), source("live")), nil, false},
+		"a new source":    {append(steps("history", "live"), source("live")), nil, true},
+		"an earlier one":  {steps("history", "other"), nil, true},
+		"kept":            {steps("history", "other"), []string{"join"}, false},
+	} {
+		var now []Declared
+		for _, s := range c.steps {
+			now = append(now, Declared{Step: s})
+		}
+		err := Compare(was, now, Choices{Keep: c.keep}).Err()
+		if (err != nil) != c.refused || c.refused && !strings.Contains(err.Error(), "find no partners") {
+			t.Errorf("%s: %v", name, err)
 		}
 	}
 }

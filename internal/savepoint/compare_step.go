@@ -48,7 +48,7 @@ func (c *comparison) compare(old *Step, s *Declared) {
 		c.note(s.Name, Kept, computedAnew)
 	}
 	if old.TimeEnded {
-		c.note(s.Name, Warning, inputEnded+", so %s. To go on from a history, declare the live source from the start", LostAtEnd(old.Settings))
+		c.checkLiveInput(old, s)
 	}
 	for i := range old.Tables {
 		c.compareTable(old, &old.Tables[i], s)
@@ -77,6 +77,46 @@ func (c *comparison) compare(old *Step, s *Declared) {
 	case slices.ContainsFunc(old.Tables, func(t Table) bool { f, _ := c.fate(&s.Step, t); return f == taken || s.Unseen }):
 		c.all = slices.Insert(c.all, first, Change{Step: s.Name, Action: Kept})
 	}
+}
+
+// checkLiveInput refuses a new source for a step that has let go of its state when its input ended.
+func (c *comparison) checkLiveInput(old *Step, s *Declared) {
+	if c.was == nil {
+		return
+	}
+	had := sourcesOf(old, c.was.Step)
+	isNew := func(source *Step) bool {
+		earlier := c.was.Step(c.from(source))
+		return earlier == nil || old.Position.Order > 0 && !slices.Contains(had, earlier)
+	}
+	declared := func(name string) *Step {
+		if d := c.named(name); d != nil {
+			return &d.Step
+		}
+		return nil
+	}
+	reason := "its input had ended, so " + LostAtEnd(old.Settings)
+	switch {
+	case !slices.ContainsFunc(sourcesOf(&s.Step, declared), isNew):
+	case slices.Contains(c.Keep, old.Name):
+		c.note(s.Name, Kept, "although %s", reason)
+	default:
+		c.note(s.Name, Refused, "%s: run the history again with the live source declared from the start, "+
+			"or accept that with --keep-state %s", reason, old.Name)
+	}
+}
+
+// sourcesOf returns the sources before a step. Named returns a step of the same program, or nil.
+func sourcesOf(s *Step, named func(string) *Step) []*Step {
+	found := []*Step{s}
+	for i := 0; i < len(found); i++ {
+		for _, name := range found[i].Position.Reads {
+			if before := named(name); before != nil && !slices.Contains(found, before) {
+				found = append(found, before)
+			}
+		}
+	}
+	return slices.DeleteFunc(found, func(s *Step) bool { return s.Role != Source })
 }
 
 // LostAtEnd returns what a step lets go of when event time ends, and live input would need; "" if nothing.

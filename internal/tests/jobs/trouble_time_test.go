@@ -87,13 +87,18 @@ func TestLiveInputAfterHistory(t *testing.T) {
 			j.must(afterHistory(j, c.step, 1, nil))
 			j.must(afterHistory(j, c.step, 2, nil)) // event time ends once more
 			j.want()
-			j.must(afterHistory(j, c.step, 2, append(sales("b", 3), sales("a", 1000, 1001, 1020)...)))
+			top, watch := afterHistory(j, c.step, 2, append(sales("b", 3), sales("a", 1000, 1001, 1020)...))
+			options := []askback.Option{watch}
+			if name == "sessions" {
+				options = append(options, askback.WithKeepState("step"))
+			}
+			j.must(top, options...)
 			j.want(c.want...)
 		})
 	}
 }
 
-// The end of a history takes state that live input would need. The next deploy says so.
+// The end of a history takes state that live input would need. The deploy that adds such input is refused.
 func TestStateLostAtTheEndOfHistory(t *testing.T) {
 	t.Parallel()
 	type step = func(stream.Stream[sale]) stream.Stream[string]
@@ -117,7 +122,14 @@ func TestStateLostAtTheEndOfHistory(t *testing.T) {
 			t.Parallel()
 			j, live := newJob(t), sales("a", 10, 20)
 			j.must(afterHistory(j, step, 1, nil))
-			if j.must(afterHistory(j, step, 1, live)); !strings.Contains(j.told, says) {
+			j.must(afterHistory(j, step, 2, nil))
+			j.must(afterHistory(j, step, 1, nil))
+			top, watch := afterHistory(j, step, 1, live)
+			if err := j.run(top, watch); err == nil || !strings.Contains(err.Error(), says) {
+				t.Fatalf("the deploy that adds live input returns %v", err)
+			}
+			top, watch = afterHistory(j, step, 1, live)
+			if j.must(top, watch, askback.WithKeepState("step")); !strings.Contains(j.told, says) {
 				t.Errorf("the deploy that adds live input tells %s", j.told)
 			}
 			if j.must(afterHistory(j, step, 2, live)); strings.Contains(j.told, says) {
