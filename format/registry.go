@@ -41,4 +41,8 @@ type Registry struct {
 	Subject string
 	// Register lets a sink add its Avro schema to the subject. By default it must be there already.
 	Register bool
+
+	// ReplayBareBytes declares that release 0.4 has written the job's log with its option BareBytes, which the log does
+	// not record. It has no effect once the job has been drained.
+	ReplayBareBytes bool
 }

@@ -311,7 +311,7 @@ func (c *coder) Append(ctx context.Context, dst []byte, v any) ([]byte, error) {
 		dst = binary.BigEndian.AppendUint32(append(dst, 0), id)
 	}
 	out, err := c.write(ctx, dst, reflect.ValueOf(v).Elem(), 0)
-	if err == nil && c.registry != nil && c.own.kind == "bytes" && !rules.FromContext(ctx).AvroBytesHaveLength() {
+	if err == nil && c.registry != nil && c.own.kind == "bytes" && !c.bytesHaveLength(ctx) {
 		_, size := binary.Varint(out[len(dst):])
 		out = slices.Delete(out, len(dst), len(dst)+size)
 	}

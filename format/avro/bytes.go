@@ -1,6 +1,7 @@
 package avro
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -15,18 +16,23 @@ import (
 var errNoLength = errors.New(`its schema is just "bytes", and it has no length: ` +
 	`if Confluent's clients write it, set Registry.BareBytes`)
 
+// bytesHaveLength reports whether a call repeats the work of an earlier release that gave such a value a length.
+func (c *coder) bytesHaveLength(ctx context.Context) bool {
+	return rules.FromContext(ctx).AvroBytesHaveLength() && !c.registry.ReplayBareBytes
+}
+
 // wholeBytes adapts a reader that expects the length to a value that has none.
 func (c *coder) wholeBytes(read reader) reader {
 	return func(in *input, v reflect.Value) error {
 		size, n := binary.Varint(in.b)
 		switch {
-		case !rules.FromContext(in.ctx).AvroBytesHaveLength():
+		case !c.bytesHaveLength(in.ctx):
 			in.b = appendString(nil, in.b)
 		case n > 0 && size == int64(len(in.b)-n):
 		case c.registry.RejectUnreadable:
 			return unreadable{errNoLength}
 		default:
-			return unreadable{fmt.Errorf("%w in the earlier release, and drain the job with that", errNoLength)}
+			return unreadable{fmt.Errorf("%w, which is called ReplayBareBytes after release 0.4", errNoLength)}
 		}
 		return read(in, v)
 	}

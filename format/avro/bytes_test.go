@@ -17,15 +17,19 @@ func TestWholeSchemaIsBytes(t *testing.T) {
 	type values = [len(bodies)]string // or errors
 	for _, c := range []struct {
 		under   rules.Rules
+		bare    bool
 		written string // for "a"
 		read    values
 	}{
-		{rules.Latest, "a", bodies},
-		{rules.Eighth, "\x02a", values{noLength, noLength, noLength, "", "a"}},
+		{rules.Latest, false, "a", bodies},
+		{rules.Latest, true, "a", bodies},
+		{rules.Eighth, true, "a", bodies},
+		{rules.Eighth, false, "\x02a", values{noLength, noLength, noLength, "", "a"}},
 	} {
-		t.Run(fmt.Sprint("rules ", c.under), func(t *testing.T) {
+		t.Run(fmt.Sprint("rules ", c.under, ", bare ", c.bare), func(t *testing.T) {
 			r := registryWith(t, `"bytes"`)
 			r.RejectUnreadable = true
+			r.ReplayBareBytes = c.bare
 			f := avro.Registered[[]byte](r, `"bytes"`)
 			ctx := rules.NewContext(t.Context(), c.under)
 			record := must.Get(must.Get(f.NewEncoder()).Append(ctx, nil, new([]byte("a"))))
