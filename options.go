@@ -259,7 +259,7 @@ type IfLost string
 const (
 	LostRefuse IfLost = local.LostRefuse // Run returns an error that names the newest backup
 	LostResume IfLost = local.LostResume // the run begins from the newest backup
-	LostEmpty  IfLost = local.LostEmpty  // the run starts empty, and warns
+	LostEmpty  IfLost = local.LostEmpty  // the run starts empty
 )
 
 // WithIfLost decides what a run does that finds no log, but backups where WithSavepointEvery writes them. With a log it has

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"log"
 	"os"
 	"path/filepath"
 	"strings"
@@ -13,7 +12,6 @@ import (
 	"github.com/askback/askback"
 	"github.com/askback/askback/connect/files"
 	"github.com/askback/askback/format"
-	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/topology"
@@ -79,12 +77,4 @@ func TestStateKeepsItsLines(t *testing.T) {
 	if got := output.String(); got != "state     from a�\n  kept  count\n" {
 		t.Errorf("%q", got)
 	}
-}
-
-func TestDefaultLoggerIsInert(t *testing.T) {
-	var output bytes.Buffer
-	defer log.SetOutput(log.Writer())
-	log.SetOutput(&output)
-	reading.TaskOf(reading.Logging()).Warn("a file is gone", errors.New(forged))
-	checkInert(t, output.String())
 }

@@ -59,8 +59,7 @@ func TestLostMessagesWarn(t *testing.T) {
 	const warning = "NATS messages were lost"
 	nc, _ := fixture(t)
 	h := &hook{t: t}
-	ctx, leave := guest.Enter(t.Context(), slog.New(slog.NewTextHandler(h, nil)))
-	defer leave()
+	ctx := guest.Enter(t.Context(), slog.New(slog.NewTextHandler(h, nil)))
 	j := must.Get(journal.Open(ctx, nc, journal.Options{Stream: "lines", MaxBytes: 2000}))
 	defer j.Close()
 	must.Do(t, j.Listen("raw"))

@@ -10,7 +10,6 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/sink"
-	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/operator/relation"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/stream"
@@ -37,7 +36,7 @@ func (m mirror[T]) NewKey() func([]byte, T) ([]byte, error) {
 		keys, err = m.of.key(rules.Latest)
 	}
 	value := new(T)
-	ctx := reading.Logging()
+	ctx := context.Background()
 	return func(dst []byte, row T) ([]byte, error) {
 		if *value = row; err != nil {
 			return dst, err

@@ -22,7 +22,6 @@ import (
 	"github.com/askback/askback/format"
 	"github.com/askback/askback/format/avro"
 	"github.com/askback/askback/format/internal/registry"
-	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/testkit/must"
 )
@@ -54,19 +53,7 @@ func holding(typ string) string {
 	return `{"type":"record","name":"Value","fields":[{"name":"v","type":` + typ + `}]}`
 }
 
-type warnings struct {
-	reading.Task
-	all []string
-}
-
-func (w *warnings) Warn(_ string, cause error) { w.all = append(w.all, cause.Error()) }
-
-func listen(t *testing.T) (context.Context, *warnings) {
-	w := &warnings{}
-	return reading.WithTask(t.Context(), w), w
-}
-
-// read decodes a field of type V twice, and returns what was logged.
+// read decodes a field of type V twice.
 func read[V any](t *testing.T, writer, reader, body string) (V, error) {
 	type Value struct {
 		V V `avro:"v"`
@@ -558,9 +545,13 @@ func TestRuleIsAddedWhileASinkRuns(t *testing.T) {
 	defer func(d time.Duration) { registry.RecheckEvery = d }(registry.RecheckEvery)
 	registry.RecheckEvery = time.Millisecond
 	var answer atomic.Value
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = fmt.Fprint(w, answer.Load()) }))
+	var requests atomic.Int64
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		requests.Add(1)
+		_, _ = fmt.Fprint(w, answer.Load())
+	}))
 	defer server.Close()
-	ctx, w := listen(t)
+	ctx := t.Context()
 	e := must.Get(avro.Registered[Order](format.Registry{URL: server.URL, Subject: "s"}, schema).NewEncoder())
 	writeUntil := func(holds func(error) bool) (err error) {
 		for end := time.Now().Add(time.Minute); time.Now().Before(end); {
@@ -573,8 +564,9 @@ func TestRuleIsAddedWhileASinkRuns(t *testing.T) {
 	answer.Store(fmt.Sprintf(`{"id":1,"version":1,"schema":%q}`, schema))
 	must.Get(e.Append(ctx, nil, &order))
 	answer.Store("<html>")
-	if err := writeUntil(func(err error) bool { return err != nil || w.all != nil }); err != nil || len(w.all) != 1 {
-		t.Fatalf("in an outage: %v, with the warnings %q", err, w.all)
+	before := requests.Load()
+	if err := writeUntil(func(err error) bool { return err != nil || requests.Load() > before }); err != nil {
+		t.Fatalf("in an outage: %v", err)
 	}
 	answer.Store(fmt.Sprintf(`{"id":2,"version":2,"schema":%q,"ruleSet":{"domainRules":[{"name":"it","mode":"WRITEREAD","type":"ENCRYPT"}]}}`, schema))
 	wantFailure(t, writeUntil(func(err error) bool { return err != nil }), "would write clear text")

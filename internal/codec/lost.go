@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// A Mapping describes how a format treats the fields of a struct, so that the format can warn of those that it loses.
+// A Mapping describes how a format treats the fields of a struct, so that the format can refuse those that it loses.
 // An unexported field with a name of its own is left out on purpose, and does not count as lost.
 type Mapping struct {
 	// Tag is the key of the struct tag in which "-" leaves a field out.
@@ -21,7 +21,7 @@ type Mapping struct {
 	Whole func(of reflect.Type, part reflect.StructField) bool
 }
 
-// Lost returns a warning that names the parts of t that the format loses, or nil.
+// Lost returns an error that names the parts of t that the format loses, or nil.
 // Field is the name of the field that has the type t, or "".
 func (m Mapping) Lost(t reflect.Type, field string) error { return m.search(t, field).err() }
 

@@ -26,7 +26,7 @@ func (m jsonMethods) of(t reflect.Type, addressable bool) string {
 	return ""
 }
 
-// UnreadInJSON returns a warning that names the parts of t that encoding/json cannot fill, or nil.
+// UnreadInJSON returns an error that names the parts of t that encoding/json cannot fill, or nil.
 // Field is the name of the field that has the type t, or "".
 func UnreadInJSON(t reflect.Type, field string) error {
 	s := jsonSearch{methods: jsonReaders, reads: true, entered: map[jsonPlace]bool{}}

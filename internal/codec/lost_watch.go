@@ -30,7 +30,7 @@ type watchedType struct {
 // watchDepth ends the search in a cycle. A value that was written can have one only in a field that omitzero left out.
 const watchDepth = 10_000
 
-// Lost returns a warning if a value that has been written lost data, once for each type that does.
+// Lost returns an error if a value that has been written lost data, once for each type that does.
 // Field is the name of the field that has the value, or "".
 func (w *JSONWatch) Lost(v any, field string) error {
 	t := reflect.TypeOf(v)

@@ -59,8 +59,7 @@ func Replay(ctx context.Context, t topology.Topology, name string, c *Config) (_
 			"if it is fused with a sink, a run with that apart (Isolate, or no Fuse) can be replayed", alias)
 	}
 	cfg := replay.Config{Plan: p, Task: alias, Skips: c.Skips, FrameSize: c.FrameSize, Logger: slogzap.New(c.Log.Handler())}
-	ctx, leave := guest.Enter(ctx, c.GivenLog)
-	defer leave()
+	ctx = guest.Enter(ctx, c.GivenLog)
 	lent := &localrun.Run{Prefix: c.Prefix, Domain: c.Domain, Replay: true}
 	ctx = localrun.With(sizes.WithSetting(ctx, c.MaxRecord), lent)
 	if copied != nil {

@@ -45,8 +45,7 @@ func Run(ctx context.Context, t topology.Topology, c *Config) (*Report, error) {
 		c.Job.ended.Store(false)
 		defer c.Job.ended.Store(true)
 	}
-	ctx, leave := guest.Enter(ctx, c.GivenLog)
-	defer leave()
+	ctx = guest.Enter(ctx, c.GivenLog)
 	ctx, release := c.outlastForDrain(ctx)
 	defer release()
 	for r := (&run{opt: c}); ; {

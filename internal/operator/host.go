@@ -125,12 +125,7 @@ func (h Host) IsRead(i int) bool {
 }
 
 // Context returns that of the running call.
-func (h Host) Context() context.Context {
-	if h.step.Part == nil || h.step.Writer == nil {
-		return h.x.ctx
-	}
-	return h.step.calls.of(h.x.ctx, h.step.Name)
-}
+func (h Host) Context() context.Context { return h.x.ctx }
 
 // Rules returns those of the task's log, from Prepare on.
 func (h Host) Rules() rules.Rules { return h.x.rules }

@@ -101,7 +101,6 @@ type step struct {
 	muted  *muted          // nil unless it is such a sink
 	left   [][]byte        // for its Carrier, during Import
 	guard  *guard          // nil unless it applies its policy in place
-	calls  sinkContext
 
 	rawServed int  // how many maps of package state are in served
 	holds     bool // see Host.Holds

@@ -127,9 +127,6 @@ func (MutedBolt) Restore([]byte) error { return nil }
 // Warn implements gather.Warner.
 func (c stepContext) Warn(step, text string) { gather.Warn(c.Context, step, text) }
 
-// Warn is gather.Warn for the step.
-func (h Host) Warn(text string) { gather.Warn(h.x.task, h.step.Name, text) }
-
 // WriterCapabilities implements gather.Capable, for an operator that is one sink. A sink that needs message ids is
 // always an operator of its own, and so is one with retries or a policy.
 func (x *Instance) WriterCapabilities() gather.Capabilities {

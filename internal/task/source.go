@@ -266,13 +266,6 @@ func (d *source) Pace() time.Duration {
 
 func (d *source) Vacant() { d.vacant = true }
 
-func (d *source) Restarted() bool {
-	if d.cfg.Start != nil {
-		return d.incarnation > d.cfg.Start.Incarnation+1
-	}
-	return d.incarnation > 1
-}
-
 func (d *source) Away(reason error) {
 	if d.away == nil {
 		d.awaySince = d.cfg.Now()
@@ -281,11 +274,8 @@ func (d *source) Away(reason error) {
 }
 
 func (d *source) Warn(what string, cause error) {
-	d.WarnAs(d.cfg.Task.Operator.Name, what, cause)
+	d.warn(d.cfg.Task.Operator.Name, what+": "+cause.Error())
 }
-
-// WarnAs implements reading.StepWarner.
-func (d *source) WarnAs(step, what string, cause error) { d.warn(step, what+": "+cause.Error()) }
 
 func (d *source) Now() time.Duration { return time.Duration(d.now) * time.Millisecond }
 

@@ -15,7 +15,6 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/stored/rules"
 )
 
@@ -88,7 +87,8 @@ type Lookout struct {
 	version int // 0 before the first call; only who has set rests uses it
 }
 
-// Check is called for each value, once the sink has its schema. An outage only warns: the sink can write without the registry.
+// Check is called for each value, once the sink has its schema. It passes over an outage, since the sink can write
+// without the registry.
 func (l *Lookout) Check(ctx context.Context, c *Client) error {
 	if l.rests.Load() || l.rests.Swap(true) {
 		return nil
@@ -96,9 +96,8 @@ func (l *Lookout) Check(ctx context.Context, c *Client) error {
 	if l.version != 0 {
 		brief, cancel := context.WithTimeout(ctx, 2*time.Second)
 		defer cancel()
-		if newest, err := c.version(brief, c.Subject, "latest"); err != nil && !absent(err) {
-			reading.WarnOnce(ctx, "the sink cannot see whether its subject has new rules, will retry", c.outage(err))
-		} else if newest.Version != l.version {
+		newest, err := c.version(brief, c.Subject, "latest")
+		if (err == nil || absent(err)) && newest.Version != l.version {
 			if err := c.checkWriting(ctx, newest); err != nil {
 				l.rests.Store(false)
 				return err

@@ -7,8 +7,6 @@ package guest
 import (
 	"context"
 	"log/slog"
-	"slices"
-	"sync"
 
 	"github.com/askback/askback/internal/base/failure"
 )
@@ -18,25 +16,11 @@ type Run struct {
 	log *slog.Logger // nil: the program has given none
 }
 
-// present has the runs that have entered and not left.
-var present struct {
-	sync.Mutex
-	runs []*Run
-}
-
 type key struct{}
 
-// Enter returns the context for the tasks of a run, and the function that ends its stay. The logger may be nil.
-func Enter(ctx context.Context, log *slog.Logger) (_ context.Context, leave func()) {
-	r := &Run{log}
-	present.Lock()
-	defer present.Unlock()
-	present.runs = append(present.runs, r)
-	return context.WithValue(ctx, key{}, r), func() {
-		present.Lock()
-		defer present.Unlock()
-		present.runs = slices.DeleteFunc(present.runs, func(other *Run) bool { return other == r })
-	}
+// Enter returns the context for the tasks of a new run. The logger may be nil.
+func Enter(ctx context.Context, log *slog.Logger) context.Context {
+	return context.WithValue(ctx, key{}, &Run{log})
 }
 
 // Of returns the run of a call; nil if its context has none.
@@ -58,27 +42,4 @@ func (r *Run) logger() *slog.Logger {
 		return slog.Default()
 	}
 	return r.log
-}
-
-// WarnAll warns all runs of something that belongs to no single one, such as the time zones of the process.
-func WarnAll(text string, attrs ...any) {
-	for _, log := range loggers() {
-		log.Warn(text, attrs...)
-	}
-}
-
-// loggers returns those of all runs, each once. Without a run it returns the default logger.
-func loggers() []*slog.Logger {
-	present.Lock()
-	defer present.Unlock()
-	if len(present.runs) == 0 {
-		return []*slog.Logger{slog.Default()}
-	}
-	var all []*slog.Logger
-	for _, r := range present.runs {
-		if !slices.Contains(all, r.logger()) {
-			all = append(all, r.logger())
-		}
-	}
-	return all
 }

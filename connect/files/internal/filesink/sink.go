@@ -4,7 +4,6 @@ import (
 	"context"
 	"os"
 	"reflect"
-	"sync/atomic"
 	"time"
 
 	"github.com/askback/askback/bolt"
@@ -25,7 +24,6 @@ type Options struct {
 	extension *string       // nil: the format's, if wanted
 	extend    bool          // FormatExtension was given
 	rules     rules.Rules   // of the task
-	warned    *atomic.Bool  // by any task of this process
 	unwritten error         // names the fields that the default format does not write; may be nil
 	json      bool
 	format    any // a func(dst []byte, v V) []byte; nil: the default
@@ -61,7 +59,7 @@ func Format[V any](f func(dst []byte, v V) []byte) Option {
 
 // OptionsOf applies options to the defaults.
 func OptionsOf(opts []Option) Options {
-	o := Options{buffer: 64 << 10, fsync: (*os.File).Sync, warned: new(atomic.Bool)}
+	o := Options{buffer: 64 << 10, fsync: (*os.File).Sync}
 	for _, opt := range opts {
 		opt(&o)
 	}

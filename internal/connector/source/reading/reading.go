@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -41,8 +40,6 @@ type Task interface {
 	Now() time.Duration
 	// IdleAfter returns the source's IdleAfter; 0 if it declares none.
 	IdleAfter() time.Duration
-	// Restarted reports whether the task has had an earlier incarnation in this plan. Any goroutine may call it.
-	Restarted() bool
 
 	// Recorded returns the next read that an earlier incarnation has recorded, until Repeated is
 	// called. If there is none, free reports whether the source may go on as it likes; it then need
@@ -127,9 +124,6 @@ type (
 
 // WithTask returns the context for the calls of a task's source.
 func WithTask(ctx context.Context, t Task) context.Context {
-	if ctx.Value(toldKey{}) == nil {
-		ctx = context.WithValue(ctx, toldKey{}, new(sync.Map))
-	}
 	return context.WithValue(ctx, taskKey{}, t)
 }
 
@@ -166,7 +160,6 @@ func (alone) Away(error)                 {}
 func (alone) Warn(string, error)         {}
 func (a alone) Now() time.Duration       { return time.Since(a.began) }
 func (alone) IdleAfter() time.Duration   { return 0 }
-func (alone) Restarted() bool            { return false }
 func (alone) Recorded() (string, bool)   { return "", true }
 func (alone) Repeated()                  {}
 func (alone) Record(string)              {}
