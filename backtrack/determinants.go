@@ -38,6 +38,7 @@ type determinantLog struct {
 	gap      bool    // entries after these are missing: only a replay for a debugger begins nevertheless
 	givenUps int     // as many of them, at the most, are tuples given up
 	futures  int     // as many, at the most, are timestamps in the future
+	verdicts verdicts
 }
 
 // An entry is one determinant.

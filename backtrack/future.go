@@ -18,7 +18,7 @@ func (e entry) isFuture() bool { return e.kind == futureKind }
 func (m *machine) judgeTimestamp(fresh entry) uint64 {
 	l, future := &m.determinants, fresh
 	future.value |= recovery.InFuture
-	if l.takeFuture(future) {
+	if l.takeFuture(future) || l.takeVerdict(future) {
 		return future.value
 	}
 	switch {
@@ -49,13 +49,46 @@ func (l *determinantLog) takeFuture(e entry) bool {
 	return true
 }
 
-// dropFutures drops the verdicts that a spout has not come to again, since their read was not recorded or its input
-// has ended. No released frame depends on them. A snapshot follows at once, so that no later replay finds them.
-func (m *machine) dropFutures() {
-	l := &m.determinants
-	if !m.Spout || l.futures == 0 {
-		return
+// verdicts are the recorded ones of a restored spout. It may never come to some of them again: their read was not
+// recorded, or the program has changed. So they are no part of the record that it must repeat.
+type verdicts struct {
+	left    map[uint64]int // how often each is recorded
+	covered bool           // a snapshot was frozen since the restore, so the next restore may not find them
+}
+
+// setVerdictsAside takes the verdicts out of the record of a spout.
+func (l *determinantLog) setVerdictsAside() {
+	l.verdicts.left = map[uint64]int{}
+	for _, e := range l.replay {
+		if e.isFuture() {
+			l.verdicts.left[e.value]++
+		}
 	}
-	l.replay, l.futures = slices.DeleteFunc(l.replay, entry.isFuture), 0
-	m.Snap.Anchor()
+	l.replay = slices.DeleteFunc(l.replay, entry.isFuture)
+}
+
+// takeVerdict is takeFuture for a spout. It records again what a snapshot has covered.
+func (l *determinantLog) takeVerdict(e entry) bool {
+	left := l.verdicts.left
+	if left[e.value] == 0 {
+		return false
+	}
+	left[e.value]--
+	if left[e.value] == 0 {
+		delete(left, e.value)
+	}
+	if l.verdicts.covered {
+		l.add(e)
+	}
+	return true
+}
+
+// needsVerdicts reports whether a target may have output that follows from a verdict which is left. A snapshot would
+// take that from the next incarnation. A spout that logs ahead releases nothing without one.
+func (m *machine) needsVerdicts() bool {
+	if len(m.determinants.verdicts.left) == 0 || m.LogAhead {
+		return false
+	}
+	repeated := func(out *output) bool { return out.Open && out.seen() <= out.Emitted }
+	return m.standings.owed > 0 || !recovery.All(m.out, repeated)
 }

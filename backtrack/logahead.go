@@ -49,7 +49,7 @@ func (m *machine) restoreAhead(h *recovery.History) {
 	if m.Until != nil || len(h.Later) > 0 || m.replaying() { // for a debugger, or after an earlier release has read on
 		return
 	}
-	m.logged.complete = m.Spout && len(h.Chain) > 0 && m.snap.wave == 0
+	m.logged.complete = m.Spout && len(h.Chain) > 0 && m.snap.wave == 0 && len(m.determinants.verdicts.left) == 0
 	if m.logged.complete && !m.LogAhead && !m.Stage.Finished() {
 		m.Snap.Anchor()
 	}

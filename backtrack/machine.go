@@ -306,7 +306,6 @@ func (m *machine) onEnded() {
 	m.Stage.Finish()
 	m.suspended = false
 	m.Snap.Change()
-	m.dropFutures()
 	if m.replaying() {
 		m.failReplay(fewerDeterminants)
 		return

@@ -32,9 +32,6 @@ func (m *machine) onReadAsked(always bool) {
 		m.Do.Add(recovery.Action{Kind: recovery.ReturnRead, Read: l.replay[k].reason})
 		return
 	}
-	if always {
-		m.dropFutures()
-	}
 	if m.trial.on() {
 		m.Do.Add(recovery.Action{Kind: recovery.ReturnRead})
 	}

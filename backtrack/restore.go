@@ -72,6 +72,9 @@ func (m *machine) restoreDeterminants(h *recovery.History) error {
 			}
 		}
 	}
+	if m.Spout {
+		l.setVerdictsAside()
+	}
 	for _, e := range l.replay {
 		if e.kind == givenUpKind {
 			l.givenUps++

@@ -44,6 +44,9 @@ func (m *machine) considerSnapshot() {
 		m.considerUpload()
 		return
 	}
+	if m.needsVerdicts() {
+		return
+	}
 	if at := m.SnapshotAt(recovery.Sooner(m.waveAt(), m.aheadAt())); at == 0 || m.Now < at {
 		return
 	}
@@ -98,7 +101,7 @@ func (m *machine) soonest() recovery.Tick {
 // snapshotWake returns when a snapshot may become due, or may be uploaded, without an event.
 func (m *machine) snapshotWake() recovery.Tick {
 	due := recovery.Tick(0)
-	if !m.repeating() && !m.trial.on() && !m.standIn && !m.suspended {
+	if !m.repeating() && !m.trial.on() && !m.standIn && !m.suspended && !m.needsVerdicts() {
 		due = m.SnapshotAt(recovery.Sooner(m.waveAt(), m.aheadAt()))
 	}
 	return m.Snap.Wake(m.Now, due, m.uploadAt())
@@ -114,6 +117,7 @@ func (m *machine) onSnapshotAwaited() {
 // onFrozen notes the positions that the snapshot covers. It may be uploaded some time later.
 func (m *machine) onFrozen() {
 	if m.Snap.Phase() == recovery.SnapshotFreezing {
+		m.determinants.verdicts.covered = true
 		m.freeze()
 		m.considerUpload()
 	}
