@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
@@ -389,6 +390,38 @@ func TestUnsavedState(t *testing.T) {
 		}
 	}
 }
+
+// A job that has failed for a harmless counter goes on from its state once the field is tagged.
+func TestTaggedFieldResumesTheJob(t *testing.T) {
+	t.Parallel()
+	const n = 5000
+	dir, got := askback.WithDir(t.TempDir()), bolt.NewCollector()
+	run := func(count func() bolt.Bolt) error {
+		b := topology.New("counts")
+		emit := func(i int64, out spout.Emitter) error { return out.Emit(i) }
+		b.Spout("numbers", spout.Generate(n, emit).Rate(n)).Fields("n")
+		b.Bolt("count", count).Global("numbers").Fields("n")
+		b.Bolt("out", got.New).Global("count")
+		_, err := askback.Run(t.Context(), b, dir, askback.WithSnapshotEvery(10*time.Millisecond))
+		return err
+	}
+	if err := run(func() bolt.Bolt { return new(keyed) }); !strings.Contains(fmt.Sprint(err), "field calls") {
+		t.Fatalf("got %v", err)
+	}
+	if err := run(func() bolt.Bolt { return new(tagged) }); err != nil {
+		t.Fatal(err)
+	}
+	if rows := fmt.Sprint(got.Rows()); rows != fmt.Sprint([][]int{{n}}) {
+		t.Errorf("got %s", rows)
+	}
+}
+
+// tagged is keyed with the remedy.
+type tagged struct {
+	keyed `askback:"transient"`
+}
+
+func (k *keyed) Finish(_ context.Context, out bolt.Emitter) error { return out.Emit(*k.n.Entry("x")) }
 
 // drop is a sink that keeps nothing.
 type drop[T any] struct{}

@@ -186,16 +186,12 @@ func (h Host) unsent(err error, t *Type, v Ref) {
 func (x *Instance) Irrevocable() bool {
 	unsent := x.unsent
 	x.unsent = false
-	return unsent && x.Processor() == nil && x.task.State().Used()
+	user, sink := x.First()
+	return unsent && (user == nil || sink) && x.task.State().Used()
 }
 
-// Processor returns the user's processor if the operator begins with a Process, else nil.
-func (x *Instance) Processor() any {
-	if s := x.steps[0]; !s.Sink {
-		return s.User
-	}
-	return nil
-}
+// First returns the processor or the writer that the operator begins with, if any, and whether that step is a sink.
+func (x *Instance) First() (user any, sink bool) { return x.steps[0].User, x.steps[0].Sink }
 
 // placed adds the place of the source's running record to an error.
 func (x *Instance) placed(err error) error {

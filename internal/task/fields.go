@@ -36,7 +36,11 @@ func (l *loop) watchFields() {
 
 // isConnector reports whether the library has made an operator or a writer, which looks after its own fields.
 func isConnector(op any) bool {
-	of, own := strings.CutPrefix(reflect.TypeOf(op).Elem().PkgPath(), "github.com/askback/askback/")
+	t := reflect.TypeOf(op)
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	of, own := strings.CutPrefix(t.PkgPath(), "github.com/askback/askback/")
 	return own && !strings.HasSuffix(of, "_test") && strings.HasPrefix(strings.TrimPrefix(of, "internal/"), "connect")
 }
 

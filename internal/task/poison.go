@@ -156,6 +156,9 @@ func (p *Panics) Again(err error) int {
 // inheritPoison takes the tuples that a restored task gives up, and sets c.from. That names where in
 // its input the task begins, and is 0 unless a tuple may come again with another id or other bytes.
 func (c *consumer) inheritPoison() {
+	if c.cfg.Plan.Strategy.KeepsIDs() {
+		c.cfg.Panics.poison = slices.DeleteFunc(c.cfg.Panics.poison, c.isBehind)
+	}
 	if s := c.cfg.Plan.Strategy; s.Snapshots && !s.KeepsIDs() {
 		c.from = 1
 		for _, at := range c.machine.Status().Inputs {
@@ -164,6 +167,12 @@ func (c *consumer) inheritPoison() {
 	}
 	stale := func(x poison) bool { return x.by != byBoth && x.from != c.from }
 	c.poison = slices.DeleteFunc(slices.Clone(c.cfg.Panics.poison), stale)
+}
+
+// isBehind reports whether the task was restored from a snapshot that covers a poison.
+func (c *consumer) isBehind(x poison) bool {
+	i := slices.IndexFunc(c.cfg.Task.In, func(ch *topology.Channel) bool { return ch.ID == x.id.Channel })
+	return i >= 0 && x.id.Seq <= c.machine.Status().Inputs[i].Seq
 }
 
 // suspect describes a tuple of the delivered frame.

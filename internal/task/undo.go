@@ -17,6 +17,7 @@ import (
 //	keyed state of a bolt, a sink or a Process    by a keyed.Journal; a Process has its own
 //	a small Snapshotter                           by Restore, from a Snapshot before each call
 //	a larger one, and the library's other steps   by a restart of the task
+//	a Snapshotter that is a sink or a Committer   by a restart too, since its Snapshot may write outside
 //
 // Without an error policy a failure ends the incarnation, and nothing here is needed.
 
@@ -32,7 +33,7 @@ type undo struct {
 	active  bool
 	journal *keyed.Journal // may be nil
 	own     []ownState
-	unknown bool // a snapshot was too large, or has failed
+	unknown bool // a snapshot was too large, has failed, or must not be taken
 }
 
 // An ownState is a Snapshotter with its snapshot before the running call.
@@ -51,23 +52,27 @@ func (c *consumer) planUndo() {
 	if op.typed == nil || op.typed.HasSink() {
 		u.journal = c.maps.Journal()
 	}
-	add := func(_ string, b bolt.Bolt) { u.add(b) }
+	add := func(_ string, b bolt.Bolt) { u.add(b, c.cfg.Task.Sink()) }
 	switch {
 	case op.typed != nil:
-		u.add(op.typed.Processor())
-	case c.cfg.Task.Sink(): // its Snapshot may write outside
+		u.add(op.typed.First())
 	case op.chain != nil:
 		op.chain.Parts(add)
 	default:
-		u.add(op.bolt)
+		add("", op.bolt)
 	}
 }
 
-// add adds user code that has a snapshot of its own. That of a Committer begins a transaction.
-func (u *undo) add(part any) {
+// add adds user code that has a snapshot of its own. A failed call of a connector changes nothing.
+func (u *undo) add(part any, sink bool) {
+	s, saves := part.(bolt.Snapshotter)
 	_, commits := part.(bolt.Committer)
-	if s, saves := part.(bolt.Snapshotter); saves && !commits {
+	switch {
+	case !saves:
+	case !sink && !commits:
 		u.own = append(u.own, ownState{Snapshotter: s})
+	case !isConnector(part):
+		u.unknown = true
 	}
 }
 
@@ -96,12 +101,12 @@ func (u *undo) rollback() bool {
 	if u.journal != nil {
 		u.journal.Undo()
 	}
-	for i := range u.own {
-		if u.unknown || !u.own[i].restore() {
+	for i := 0; i < len(u.own) && !u.unknown; i++ {
+		if !u.own[i].restore() {
 			return false
 		}
 	}
-	return true
+	return !u.unknown
 }
 
 // restore reports whether the state is as before. It checks, since a Restore may count on an empty bolt.
@@ -137,10 +142,11 @@ func (c *consumer) retryAfterRestart(t tuple.Tuple) {
 	c.fail(ErrUndo)
 }
 
-// giveUpAfterRestart has the next incarnation give a tuple up without a call.
+// giveUpAfterRestart has the next incarnation give a tuple up without a call. Any number of them may come before
+// the next snapshot, and none may be forgotten until then: the task would fail at them in turns for ever.
 func (c *consumer) giveUpAfterRestart(t tuple.Tuple, err error) {
 	p := c.cfg.Panics
-	p.remember(poison{c.suspect(t), byBoth, recovery.Reason(err.Error())})
+	p.poison = append(p.poison, poison{c.suspect(t), byBoth, recovery.Reason(err.Error())})
 	p.pause = 0
 	c.fail(ErrUndo)
 }
