@@ -40,8 +40,9 @@ func (a Aggregation[T, V]) Into(to *V) Field[T] {
 // keys. For results of other types, use Group with Fill. Times and decimals to group by are compared by their value,
 // and keep their zone and scale.
 //
-// An output of the table is refused if a number or a time is neither a result nor a part of the key. To tell, key is
-// called with some made-up rows. If it sets such a field only for particular values, compute that by a Map before.
+// An output of the table is refused if a field is neither a result nor a part of the key. To tell, key is called with
+// some made-up rows. If it sets a field only for particular values, tag that `table:"key"`. The first field needs no
+// tag, and neither do texts and truth values before the first result, or most named types.
 //
 //	type Sales struct {
 //		Region string
@@ -65,7 +66,7 @@ func Aggregate[T, R any](in Table[T], name string, key func(T) R, fields func(*R
 	}
 	out := in.group(g, key != nil && fields != nil)
 	if key != nil && fields != nil {
-		out.unfilled = unfilled(besideKey(withoutInto(fields), key))
+		out.unfilled = besideKey(withoutInto(fields), key)
 	}
 	return Table[R]{handle: out}
 }

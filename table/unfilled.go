@@ -40,30 +40,45 @@ func unfilled(left []reflect.StructField) string {
 		"add an aggregation for it, compute it with Map, or remove it", left[0].Name)
 }
 
-// besideKey returns those of some fields that hold a number or a time, and that the key function of an Aggregate does
-// not set. Go cannot tell which fields a function sets, so it is called with rows in which nothing is zero. Texts,
-// truth values and named types are left out, since keys of these types often come from a condition or a lookup.
-func besideKey[T, R any](fields []reflect.StructField, key func(T) R) (left []reflect.StructField) {
+// besideKey describes a field of an Aggregate that neither takes a result nor is set by the key function; "" for none.
+// Go cannot tell which fields a function sets, so it is called with rows in which nothing is zero.
+func besideKey[T, R any](fields []reflect.StructField, key func(T) R) (text string) {
 	defer func() { _ = recover() }() // the function does not accept such rows, so nothing is known
-	fields = slices.DeleteFunc(fields, func(f reflect.StructField) bool { return !isMeasure(f.Type) })
+	fields = slices.DeleteFunc(slices.Clone(fields), func(f reflect.StructField) bool { return looksLikeKey(f, fields) })
 	for _, n := range []int64{1, 97, 1_234_567_891_234_567, -1_234_567_891_234_567} {
 		if len(fields) == 0 {
-			return nil
+			break
 		}
 		var row T
 		fillProbe(reflect.ValueOf(&row).Elem(), n, 0)
 		keyed := reflect.ValueOf(key(row))
 		fields = slices.DeleteFunc(fields, func(f reflect.StructField) bool { return !keyed.FieldByIndex(f.Index).IsZero() })
 	}
-	return fields
+	if len(fields) == 0 {
+		return ""
+	}
+	return unfilled(fields) + "; if the key function sets it, tag it `table:\"key\"`"
+}
+
+// looksLikeKey reports whether one of the fields without a result counts as a part of the key, even if it is zero for
+// made-up rows, as after a condition or a lookup. Keys usually come first, and are seldom measures.
+func looksLikeKey(f reflect.StructField, all []reflect.StructField) bool {
+	t := f.Type
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	switch place := f.Index[0]; {
+	case place == 0 || f.Tag.Get("table") == "key":
+		return true
+	case t == reflect.TypeFor[string]() || t == reflect.TypeFor[bool]():
+		return place < len(all) && all[place].Name == f.Name // no result comes before it
+	}
+	return !isMeasure(t)
 }
 
 var decimalType, timeType = reflect.TypeFor[decimal.Decimal](), reflect.TypeFor[time.Time]()
 
 func isMeasure(t reflect.Type) bool {
-	if t.Kind() == reflect.Pointer {
-		t = t.Elem()
-	}
 	zero := reflect.Zero(t)
 	return t == decimalType || t == timeType || t.PkgPath() == "" && (zero.CanInt() || zero.CanUint() || zero.CanFloat())
 }

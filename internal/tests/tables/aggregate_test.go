@@ -3,6 +3,7 @@ package tables_test
 import (
 	"database/sql"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -197,5 +198,38 @@ func TestAggregationsThatAreRefused(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want an error with %q", err, want)
 		}
+	}
+}
+
+// refusalOf returns why the output of an Aggregate is refused whose only result goes into one field.
+func refusalOf[R any](key func(article) R, count func(*R) *int64) string {
+	top := stream.New("job")
+	articles := table.Load(stream.From(top, "in", stream.Slice(article{})), "rows", func(a article) int { return a.ID })
+	table.Changes(table.Aggregate(articles, "groups", key, func(r *R) table.Fields[article] {
+		return table.Fields[article]{table.Count[article]().Into(count(r))}
+	}), "out")
+	return fmt.Sprint(must.Get(top.Builder().Build()).Refusal())
+}
+
+func TestKeyFromALookupIsNoForgottenResult(t *testing.T) {
+	type tiers struct {
+		Tier int
+		Name string
+		Zone int `table:"key"`
+		N    int64
+	}
+	numbers, names := map[int]int{7: 1}, map[int]string{7: "gold"}
+	tier := func(a article) tiers { return tiers{Tier: numbers[a.ID], Name: names[a.ID], Zone: numbers[a.ID]} }
+	if why := refusalOf(tier, func(r *tiers) *int64 { return &r.N }); why != "<nil>" {
+		t.Error(why)
+	}
+	type forgotten struct {
+		ID   int
+		N    int64
+		Last string
+	}
+	id := func(a article) forgotten { return forgotten{ID: a.ID} }
+	if why := refusalOf(id, func(r *forgotten) *int64 { return &r.N }); !strings.Contains(why, "Into field Last") {
+		t.Error(why)
 	}
 }
