@@ -39,7 +39,8 @@
 //
 //   - A pointer from At or Entry, and the slices, maps and pointers in a value from Get or All, lead to the entry
 //     itself. A change through them is saved. They are valid until the key is deleted or the bolt's method returns, so
-//     keep none of them in a field. On disk they are valid for the last 16 uses of the map.
+//     keep none of them in a field. On disk their entries stay in memory for that long. Only a loop over All lets go of
+//     what its earlier iterations have got, once that is 32 MiB more than the cache holds.
 //   - If a call fails under an error policy, its changes are undone. For that each value that it uses is copied first.
 //   - A value is stored whole when it changes. Many small entries are better than few large ones.
 //   - A value is stored with the names of its fields, so its type may gain fields, and have them in another order: an

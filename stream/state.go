@@ -14,8 +14,8 @@ import (
 // A State is keyed state of a Process: values of type V by keys of type K, which may be any type that KeyBy takes. It is
 // part of the task's snapshots. Entries are kept in the order in which they were inserted. A pointer from At, and the
 // slices, maps and pointers in a value from Get or All, lead to the entry itself: a change through them is saved. They
-// are valid until the processor's method returns, or on disk until 16 other keys have been used. If the method fails,
-// its changes are undone.
+// are valid until the processor's method returns; package state has one exception, for a loop over a large state on
+// disk. If the method fails, its changes are undone.
 type State[K, V any] struct {
 	values *state.Map[string, V]
 	keys   *process.State

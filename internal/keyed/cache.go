@@ -88,6 +88,9 @@ func (h *cache) touch(at place, c *cell) {
 	if h.unwritten = true; !h.noted(c) {
 		h.change(slot{c, h.chunks[at/pageSize], at % pageSize})
 	}
+	if h.m.use.stable {
+		h.d.loans.lend(h.slot(at))
+	}
 	h.pinWritten(c)
 }
 

@@ -15,6 +15,7 @@ const (
 	inLog     // the changelog or its base has its number
 	inEngine  // the engine has its number
 	unweighed // it is weighed when its pin ends
+	isLent    // see Loans
 	usedOnce
 	usedTwice
 	weightShift = iota
@@ -45,6 +46,7 @@ type chunk struct {
 	changed [2]bitmap
 	held    int
 	bytes   int64 // without what values refer to
+	aside   int64 // see Loans
 }
 
 const (
@@ -156,6 +158,7 @@ func (h *cache) newChunk() *chunk {
 // free leaves a chunk to the collector.
 func (h *cache) free(k *chunk) {
 	h.d.chunks.Remove(k.queued)
+	h.d.loans.setAside(k, 0)
 	h.charge(-k.bytes)
 	h.chunks[k.id], h.m.rows[k.id], h.m.unused = nil, nil, append(h.m.unused, k.id)
 	*k = chunk{} // a snapshot or a base may still come to it

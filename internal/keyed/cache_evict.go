@@ -61,9 +61,9 @@ func (h *cache) unpin() {
 	h.written, h.seen = [pinned]*cell{}, [pinned]*cell{}
 }
 
-// makeRoom may move or evict any cell of the store that is not pinned.
+// makeRoom may move or evict any cell of the store that is neither pinned nor lent.
 func (d *diskStore) makeRoom() {
-	if d.used > d.settings.Cache {
+	if d.used-d.loans.aside > d.settings.Cache {
 		d.evict()
 	}
 }
@@ -73,7 +73,7 @@ func (d *diskStore) makeRoom() {
 func (d *diskStore) evict() {
 	d.check()
 	most := d.settings.Cache + d.settings.Cache/8
-	for n, first := d.chunks.Len(), true; n > 0 && (first || d.used > most); n, first = n-1, false {
+	for n, first := d.chunks.Len(), true; n > 0 && (first || d.used-d.loans.aside > most); n, first = n-1, false {
 		k := d.chunks.Front().Value.(*chunk)
 		k.cache.evict(k, first)
 	}
@@ -86,8 +86,11 @@ func (h *cache) evict(k *chunk, lenient bool) {
 		h.last = nil
 	}
 	sparse := 2*k.held < len(k.numbers) // to move all gains enough
+	var aside int64
 	for s := range k.slots {
 		switch {
+		case s.has(isLent):
+			aside = max(aside, k.bytes) + s.weight()
 		case h.holds(s.cell):
 		case lenient && (s.has(usedTwice) || sparse && s.has(isLive)):
 			h.move(s)
@@ -101,6 +104,7 @@ func (h *cache) evict(k *chunk, lenient bool) {
 		}
 		return
 	}
+	h.d.loans.setAside(k, aside)
 	h.d.chunks.MoveToBack(k.queued)
 	for i := range place(len(k.numbers)) {
 		if s := k.slot(i); !s.has(isHeld) && !h.m.memory.bytes {

@@ -51,6 +51,7 @@ type diskStore struct {
 	caches []*cache   // of the open maps
 	chunks queue.List // of all caches, the oldest first
 	used   int64      // bytes of all caches
+	loans  Loans
 
 	changed uint32 // the flag of entries that have changed since Freeze; the other one means frozen
 	journal

@@ -121,7 +121,7 @@ func (m *Map) Marked(g *Group, i int) unsafe.Pointer {
 
 // Member is Entry for a key of a group.
 func (m *Map) Member(g *Group, i int) unsafe.Pointer {
-	if m.disk != nil {
+	if m.disk != nil && !m.use.stable { // Entry makes the loans
 		if c := g.cells[i]; c != nil && g.left == m.left && m.disk.noted(c) {
 			m.disk.pinWritten(c)
 			return c.value()

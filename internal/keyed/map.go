@@ -343,7 +343,7 @@ func (m *Map) ByNumber(n uint64, k unsafe.Pointer) unsafe.Pointer {
 		return nil
 	}
 	m.setKey(k, c)
-	return m.handOut(c)
+	return m.show(c)
 }
 
 // FromNumber is ByNumber for the first entry whose number is n or more, and returns that too.
@@ -353,7 +353,7 @@ func (m *Map) FromNumber(n uint64, k unsafe.Pointer) (uint64, unsafe.Pointer) {
 		return 0, nil
 	}
 	m.setKey(k, c)
-	return n, m.handOut(c)
+	return n, m.show(c)
 }
 
 // between yields the entries from one number up to another, which is left out. The loop must not
@@ -408,6 +408,7 @@ type Walk struct {
 	moves int
 	page  int // its place in the order
 	slot  place
+	loans int // how many there were when it began
 }
 
 // Walk begins a walk.
@@ -422,12 +423,12 @@ func (m *Map) Walk() Walk {
 func (w *Walk) Next(k unsafe.Pointer) unsafe.Pointer {
 	m := w.m
 	if m.disk != nil {
-		seq, v := m.FromNumber(w.seq, k)
-		if v == nil || seq >= w.end {
+		c := w.nextOnDisk()
+		if c == nil {
 			return nil
 		}
-		w.seq = seq + 1
-		return v
+		m.setKey(k, c)
+		return m.handOut(c)
 	}
 	if w.moves != m.moves {
 		w.moves = m.moves

@@ -10,8 +10,8 @@ import (
 // Go does not report writes, so a map of user code assumes the worst:
 //
 //   - A value with slices, maps or pointers counts as changed when it is read.
-//   - No entry in memory moves during a call, since the user may hold a pointer to any of them. On disk the last
-//     pointers stay valid; see pinned.
+//   - No entry in memory moves during a call, since the user may hold a pointer to any of them. On disk none
+//     that the call has got is evicted; see Loans.
 
 // A usage is how a map is used. Unlike its entries it outlives a restore.
 type usage struct {
@@ -60,6 +60,18 @@ func (m *Map) handOut(c *cell) unsafe.Pointer {
 		m.lend(m.find(m.probeOf(c)))
 	}
 	return c.value()
+}
+
+// show is handOut for a value that is valid only until the next call on the map.
+func (m *Map) show(c *cell) unsafe.Pointer {
+	if m.disk == nil {
+		return m.handOut(c)
+	}
+	loans := &m.disk.d.loans
+	before := loans.Len()
+	v := m.handOut(c)
+	loans.Return(before)
+	return v
 }
 
 // Tidy gives back the memory of entries that user code has deleted. It is called between calls.

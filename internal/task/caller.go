@@ -52,6 +52,7 @@ func newCaller(t *topology.Task, op *resolved, store *state.Store) *caller {
 // prepareOperator has the operator prepare itself, and puts a caller before a bolt with maps.
 func (l *loop) prepareOperator(ctx bolt.Context) error {
 	l.maps = (*keyed.Store)(ctx.State())
+	l.loans = l.maps.Loans()
 	l.maps.OfTask(l.op.typed == nil && !l.cfg.Task.Operator.System)
 	c := newCaller(l.cfg.Task, &l.op, ctx.State())
 	if err := l.op.prepare(ctx); err != nil || c == nil || !c.Tracks() {

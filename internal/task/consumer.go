@@ -122,6 +122,7 @@ func (c *consumer) executeFrame() {
 		if err == nil {
 			err = t.Err()
 		}
+		c.loans.Return(0)
 		c.fields.afterCall()
 		if c.phase.first.trying && err == nil {
 			c.passFirst()

@@ -258,6 +258,8 @@ func (c *Core) Work() (busy bool) {
 	c.reads.runs++
 	c.call.begin(&c.work)
 	defer c.call.end()
+	c.loans.Open()
+	defer c.loans.Close()
 	switch {
 	case c.work.Kind == recovery.Deliver && c.op.spout != nil:
 		c.source.takeAnswers()

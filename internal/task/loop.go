@@ -49,6 +49,7 @@ type loop struct {
 	tracker      *tracking.Tracker // nil unless the strategy follows tuples
 	fields       fieldWatch
 	maps         *keyed.Store // of the operator
+	loans        *keyed.Loans // of these
 	load         Load
 	appendedAt   recovery.Tick // when the last append began
 	flow         recovery.Flow

@@ -110,3 +110,37 @@ func checkUndo(t *testing.T, j *job, keys int) {
 		}
 	}
 }
+
+// A call can write through all that it has got, however many entries it uses meanwhile. One that passes all entries
+// does not keep them in memory.
+func TestLoansLastForACall(t *testing.T) {
+	const keys, size = 1500, 64 << 10
+	k := newJob(t, withCache(1<<20)).start()
+	m := must.Get(state.Open[int, []byte](k, "blobs"))
+	for key := range keys {
+		m.Put(key, make([]byte, size))
+	}
+	store := (*keyed.Store)(k.Store)
+	store.Loans().Open()
+	pointer := m.Entry(0)
+	slice, _ := m.Get(1)
+	most := 0
+	for key, blob := range m.All() {
+		blob[1] = 1
+		(*m.Entry(key))[2] = 2
+		most = max(most, store.Size())
+	}
+	*pointer, slice[0] = []byte{7, 1, 2}, 7
+	store.Loans().Close()
+	if most > keys*size/2 {
+		t.Errorf("the loop kept %d MiB", most>>20)
+	}
+	for key, blob := range m.All() {
+		if (blob[0] == 7) != (key < 2) || blob[1] != 1 || blob[2] != 2 {
+			t.Fatalf("key %d begins with %v", key, blob[:3])
+		}
+	}
+	if size := store.Size(); size > 4<<20 {
+		t.Errorf("%d MiB are cached after the call", size>>20)
+	}
+}

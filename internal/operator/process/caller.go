@@ -45,7 +45,9 @@ func (p *Task) call(l *lane, v operator.Ref) error {
 	if p.journal != nil {
 		p.journal.Begin()
 	}
+	lent := p.loans.Len()
 	err := l.call(v)
+	p.loans.Return(lent)
 	p.caller.ForNobody()
 	switch {
 	case p.journal == nil:

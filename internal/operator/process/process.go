@@ -43,6 +43,7 @@ type Task struct {
 	caller  keyed.Caller
 	key     []byte         // of the running call
 	journal *keyed.Journal // nil unless the task goes on after a failed call
+	loans   *keyed.Loans   // of the task's store
 
 	timers    []*Timers
 	lifetimes []*expiry.Lifetimes
@@ -74,6 +75,7 @@ func New(x operator.Host, s Spec, open func(bolt.Context) error) (*Task, *operat
 	p := &Task{Spec: s, x: x, Time: expiry.Time{Now: timeline.Min, Mark: timeline.Min, Call: expiry.Call{At: timeline.Min}, Clock: x.Now}}
 	prepare := func(ctx bolt.Context) error {
 		p.own, p.caller.Missed = ctx, p.missed
+		p.loans = (*keyed.Store)(ctx.State()).Loans()
 		if p.HasPolicy && x.Rules().UndoesFailedCalls() {
 			p.journal = (*keyed.Store)(ctx.State()).Journal()
 		}

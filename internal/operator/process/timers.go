@@ -103,7 +103,10 @@ func (t *Timers) ring(number uint64, text string, at int64) error {
 		defer t.p.caller.ForNobody()
 	}
 	t.Times.Delete(text)
-	return t.fire(time.Unix(0, at).UTC())
+	lent := t.p.loans.Len()
+	err := t.fire(time.Unix(0, at).UTC())
+	t.p.loans.Return(lent)
+	return err
 }
 
 // find schedules the timers of a restored task, unless its index has them. If time has ended, none
