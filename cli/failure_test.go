@@ -163,7 +163,7 @@ func awaitAnswer(t *testing.T, address string, status int, text string) {
 	}
 }
 
-func TestWarningNamesTheFusedSink(t *testing.T) {
+func TestLostFieldNamesTheFusedSink(t *testing.T) {
 	type lossy struct{ Day struct{ at time.Time } }
 	dir := t.TempDir()
 	p := Program{Build: func([]string) (topology.Topology, error) {
@@ -175,7 +175,7 @@ func TestWarningNamesTheFusedSink(t *testing.T) {
 	}}
 	var out, complaints bytes.Buffer
 	p.main(t.Context(), nil, &out, &complaints)
-	if !strings.Contains(complaints.String(), "warning   out: ") || strings.Contains(out.String(), "hint") {
+	if said := complaints.String(); !strings.Contains(said, `step "out"`) || !strings.Contains(said, "field Day") {
 		t.Errorf("standard output:\n%s\nstandard error:\n%s", &out, &complaints)
 	}
 }

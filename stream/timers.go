@@ -53,6 +53,10 @@ func OpenTimers[K, Out any](c *Context, name string, fire func(c *Context, key K
 	return t, nil
 }
 
+// ReplayTimersLast replaces the call of TimersLast in the Open of a job that release 0.4 has run. That release's log
+// does not record the choice, and its replay needs it. The call has no effect once the job has resumed and drained.
+func (c *Context) ReplayTimersLast() { c.run.ReplayTimersLast() }
+
 // Set sets the timer of a key, in place of the one that it has. If its time has passed, it fires as soon as event time comes further.
 func (t *Timers[K]) Set(key K, at time.Time) {
 	t.key = key

@@ -3,6 +3,7 @@ package streamtest
 import (
 	"context"
 	"io"
+	"slices"
 	"testing"
 	"time"
 
@@ -93,6 +94,50 @@ func TestWaitsEndAfterTheSwitch(t *testing.T) {
 		h.Advance(time.Minute)
 		if got := keys.Values(); len(once.Values()) != 3 || len(got) != 1 || got[0].Value != 3 {
 			t.Errorf("%v: %v and %v, want three values and a count of 3", s, once.Values(), got)
+		}
+	}
+}
+
+// alarm sets a timer one second after the first value.
+type alarm struct {
+	last   bool
+	timers *stream.Timers[int]
+}
+
+func (a *alarm) Open(c *stream.Context) (err error) {
+	if a.last {
+		c.ReplayTimersLast()
+	}
+	a.timers, err = stream.OpenTimers(c, "alarm", func(_ *stream.Context, _ int, _ time.Time, out func(string)) error {
+		out("timer")
+		return nil
+	})
+	return err
+}
+
+func TestReplayKeepsTheOrderOfTimers(t *testing.T) {
+	at := func(second int64) time.Time { return time.Unix(1_700_000_000+second, 0) }
+	take := func(a *alarm, _ *stream.Context, second int64, out func(string)) error {
+		if second == 0 {
+			a.timers.Set(0, at(1))
+		}
+		out("value")
+		return nil
+	}
+	for last, want := range map[bool]int{false: 2, true: 3} {
+		h := New(t)
+		h.rules = rules.Eighth
+		in := In[int64](h, "in")
+		keyed := stream.KeyBy(stream.AssignTime(in.Stream(), "time", at, 0), func(int64) int { return 0 })
+		alarms := stream.Process("alarm", func() *alarm { return &alarm{last: last} }, stream.OnKeyed(keyed, take))
+		out := Out(h, "out", alarms)
+		for _, second := range []int64{0, 1, 1} {
+			in.Send(second)
+			h.Advance(time.Second)
+		}
+		h.Finish()
+		if got := out.Values(); slices.Index(got, "timer") != want {
+			t.Errorf("with ReplayTimersLast %v: %v, want the timer after %d values", last, got, want)
 		}
 	}
 }

@@ -93,10 +93,13 @@ func New(x operator.Host, s Spec, open func(bolt.Context) error) (*Task, *operat
 	}
 }
 
+// ReplayTimersLast implements stream.Context.ReplayTimersLast.
+func (p *Task) ReplayTimersLast() { p.timersLast = p.timersLast || !p.opened }
+
 // open is called when the processor has opened its timers and its state.
 func (p *Task) open() (err error) {
 	p.opened = true
-	p.timersLast = !p.Clocked && p.x.Rules().TimersFollowValues()
+	p.timersLast = !p.Clocked && (p.timersLast || p.x.Rules().TimersFollowValues())
 	p.active = len(p.timers)+len(p.lifetimes)+len(p.expiries) > 0
 	p.plain = !p.Clocked && !p.CloseIdle && len(p.lifetimes) == 0
 	if !p.active || p.x.Rules().ProcessGoesByWatermarks() {

@@ -5,7 +5,7 @@ package rules
 func (r Rules) IgnoresFutureTimestamps() bool { return !r.upTo(Eighth) }
 
 // TimersFollowValues reports whether a timer fires after the values of its time. Up to release 0.4 it fired as soon as
-// the watermark had reached it. A program that chose the later order there must be drained before the upgrade.
+// the watermark had reached it. A program that chose the later order there says so by ReplayTimersLast.
 func (r Rules) TimersFollowValues() bool { return !r.upTo(Eighth) }
 
 // ReportsAllLateValues reports whether a value is late as soon as it may have missed something. Up to release 0.4 it
