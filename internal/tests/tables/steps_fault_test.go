@@ -56,7 +56,8 @@ var dividing = map[string]func(table.Table[row]) table.Table[row]{
 	"decimal": grouped(table.Both(table.Count[row](), table.Avg(func(r row) int64 { return r.B }),
 		func(n int64, b decimal.Decimal) decimal.Decimal { return decimal.FromInt(n).Div(b) })),
 	"aggregate": func(in table.Table[row]) table.Table[row] {
-		return table.Aggregate(in, "divide", func(r row) row { return row{A: r.A} }, func(r *row) table.Fields[row] {
+		key := func(r row) row { return row{A: r.A, C: r.C} }
+		return table.Aggregate(in, "divide", key, func(r *row) table.Fields[row] {
 			least := table.Min(func(r row) row { return r })
 			return table.Fields[row]{table.Then(least, inverse).Into(&r.B)}
 		})
