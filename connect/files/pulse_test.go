@@ -210,7 +210,7 @@ func TestOversizeEntryIsRepaired(t *testing.T) {
 		}
 		return stream.Map(entries, "text", func(e LogEntry) string { return e.Text })
 	}
-	r.sink = Sink[string](filepath.Join(out, "out"))
+	r.sink = Sink[string](filepath.Join(out, "out"), JSON())
 	r.add("a.log", "a 1\n 2\nlong\n 1234\n 5678\n 9\na 3\n")
 	r.start()
 	if err := r.ended(); err == nil || !strings.Contains(err.Error(), "a.log:3: the entry has more") {
@@ -224,9 +224,9 @@ func TestOversizeEntryIsRepaired(t *testing.T) {
 		for _, part := range must.Get(filepath.Glob(filepath.Join(out, "out.????????"))) {
 			got += string(must.Get(os.ReadFile(part)))
 		}
-		return strings.HasSuffix(got, "a 3\n")
+		return strings.HasSuffix(got, `"a 3"`+"\n")
 	})
-	if got != "a 1\n 2\na 3\n" {
+	if got != `"a 1\n 2"`+"\n"+`"a 3"`+"\n" {
 		t.Errorf("the output is %q", got)
 	}
 }

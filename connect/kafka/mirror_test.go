@@ -4,7 +4,6 @@ package kafka_test
 
 import (
 	"fmt"
-	"log"
 	"maps"
 	"math/rand/v2"
 	"os"
@@ -311,16 +310,13 @@ func TestMirrorRefusesSinks(t *testing.T) {
 }
 
 // A mirror encodes its keys outside of the sink's task.
-func TestMirrorWarnsOfLostKeyFields(t *testing.T) {
+func TestMirrorRefusesLostKeyFields(t *testing.T) {
 	type key struct{ On struct{ at time.Time } }
-	var logged strings.Builder
-	defer log.SetOutput(log.Writer())
-	log.SetOutput(&logged)
 	sink := kafka.Sink(kafka.Config{}, format.Text(), "out")
 	keyOf := kafka.Mirror(kafka.WithKey(sink, format.JSON[key](), func(string) key { return key{} })).NewKey()
-	must.Get(keyOf(nil, "a"))
-	must.Get(keyOf(nil, "b"))
-	if strings.Count(logged.String(), "field On ") != 1 {
-		t.Errorf("the log has %q", &logged)
+	for _, row := range []string{"a", "b"} {
+		if _, err := keyOf(nil, row); !strings.Contains(fmt.Sprint(err), "field On ") {
+			t.Errorf("the error of row %s is %v", row, err)
+		}
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/askback/askback/connect"
 	"github.com/askback/askback/connect/kafka"
 	"github.com/askback/askback/format"
+	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/testkit/kafkatest"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/stream"
@@ -180,7 +181,7 @@ func (r *reading[T]) ends() *reading[T] {
 
 func (r *reading[T]) fails(texts ...string) {
 	r.t.Helper()
-	if r.until("it fails", r.over); r.err == nil || !hasAll(r.err.Error(), texts) {
+	if r.until("it fails", r.over); r.err == nil || !hasAll(failure.Reveal(r.err).Error(), texts) {
 		r.t.Fatalf("the run ends with %v, want %q", r.err, texts)
 	}
 }
