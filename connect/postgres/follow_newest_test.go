@@ -89,6 +89,7 @@ func TestFollowStandby(t *testing.T) {
 	w, v := newestWorld(t, pairs+publish), newView()
 	standby := w.pg.Standby("hot_standby_feedback=on")
 	w.config.DSN = func() (string, error) { return standby.DSN(), nil }
+	w.config.AcceptLoss = true // the stream gets nothing for the rewrite
 	var changes atomic.Int64
 	declare := func(db *postgres.Database) {
 		into[pair](v)(db)

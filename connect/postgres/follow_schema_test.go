@@ -279,7 +279,7 @@ type Hidden struct{ text string }
 func (h Hidden) MarshalBinary() ([]byte, error)  { return []byte(h.text), nil }
 func (h *Hidden) UnmarshalBinary(b []byte) error { h.text = string(b); return nil }
 
-func TestFollowAndMirrorWarnOfLostFields(t *testing.T) {
+func TestFollowAndMirrorRefuseLostFields(t *testing.T) {
 	suite.System(t)
 	type Day time.Time
 	type row struct {
@@ -290,14 +290,14 @@ func TestFollowAndMirrorWarnOfLostFields(t *testing.T) {
 	}
 	w := newWorld(t, pairs+publish+`;ALTER TABLE t ADD in_json jsonb DEFAULT '[{}]', ADD in_array date[];
 		CREATE TABLE m (LIKE t INCLUDING ALL)`)
-	j := w.start(func(db *postgres.Database) { mirrorTo(w, postgres.Table[row](db, "t")) })
-	j.answers("SELECT sum(n) FROM m", w.ask("SELECT sum(n) FROM t"))
-	j.stop()
-	for field, want := range map[string]int{"Hidden": 2, "InJSON": 2, "InArray": 0} {
-		if strings.Count(w.said.String(), "field "+field+" ") != want {
-			t.Errorf("want %d warnings of field %s:\n%s", want, field, &w.said)
-		}
+	w.dir = ""
+	why := w.start(into[row](newView())).fails("loses data when it is read", "field Hidden ", "field InJSON ")
+	if strings.Contains(why, "field InArray ") {
+		t.Errorf("an array is not read as JSON: %s", why)
 	}
+	w.start(func(db *postgres.Database) {
+		mirrorTo(w, table.Map(postgres.Table[pair](db, "t"), "rows", func(p pair) row { return row{ID: p.ID} }))
+	}).fails("loses data when it is written", "field Hidden ")
 }
 
 // A rank is a label of the enum level.

@@ -404,10 +404,10 @@ func TestMirrorTransactions(t *testing.T) {
 	}
 	t.Run("two keys are one for the table", func(t *testing.T) {
 		_, s := open(t, "word numeric(3,1) PRIMARY KEY, n int")
-		check(t, s.do(tables.Insert, row{"1.01", 1}).mark(tables.Commit, 1).send())
-		check(t, s.do(tables.Update, row{"1.01", 2}).mark(tables.Commit, 1).send())
-		check(t, s.do(tables.Insert, row{"1.02", 1}).mark(tables.Commit, 2).send())
-		s.asksFor(t, row{"1.01", 2}, row{"1.02", 1})
+		check(t, s.do(tables.Insert, row{"1.1", 1}).mark(tables.Commit, 1).send())
+		check(t, s.do(tables.Update, row{"1.1", 2}).mark(tables.Commit, 1).send())
+		check(t, s.do(tables.Insert, row{"1.10", 1}).mark(tables.Commit, 2).send())
+		s.asksFor(t, row{"1.1", 2}, row{"1.10", 1})
 		failsWith(t, s.refused, "two keys of the program for one")
 	})
 	t.Run("a long text is not cut", func(t *testing.T) {

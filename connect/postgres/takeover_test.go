@@ -134,16 +134,16 @@ func TestHeldTableHasTheTypesOfTheTarget(t *testing.T) {
 	t.Parallel()
 	type text struct{ V string }
 	w := newWorld(t)
-	for _, k := range []struct{ was, is, value string }{
-		{"numeric(10,2)", "numeric(12,4)", "1.2345"},
-		{"real", "double precision", "1.23456789012"},
-		{"timestamp(0)", "timestamp(3)", "2026-03-02 09:10:00.123"},
-		{"numeric(10,2)[]", "numeric[]", "{1.2345}"},
-		{"text", "date", "2026-03-02"},
+	for _, k := range []struct{ was, is, fits, value string }{
+		{"numeric(10,2)", "numeric(12,4)", "1", "1.2345"},
+		{"real", "double precision", "1", "1.23456789012"},
+		{"timestamp(0)", "timestamp(3)", "2026-03-02", "2026-03-02 09:10:00.123"},
+		{"numeric(10,2)[]", "numeric[]", "{1}", "{1.2345}"},
+		{"text", "date", "a", "2026-03-02"},
 	} {
 		t.Run(k.was, func(t *testing.T) {
 			c, dir, row := w.typed(t, "v "+k.was, true), t.TempDir(), func(number) text { return text{k.value} }
-			check(t, writeUpTo(t, c, 1, row, askback.WithDir(dir)))
+			check(t, writeUpTo(t, c, 1, func(number) text { return text{k.fits} }, askback.WithDir(dir)))
 			w.exec(t, fmt.Sprintf("TRUNCATE %s; ALTER TABLE %[1]s ALTER v TYPE %s USING NULL", table(c.Table), k.is))
 			from, alter := savepointOf(t, dir), ""
 			for _, start := range []askback.Option{from, askback.WithDir(dir)} {

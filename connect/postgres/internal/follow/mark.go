@@ -22,7 +22,9 @@ func (t *source) mark() mark {
 		for _, name := range t.Key {
 			versions = append(versions, t.column(name).Number, t.column(name).Type)
 		}
-		return mark{Step: t.id(), Shape: checksum(shape...), Columns: checksum(versions...), Basis: t.basis()}
+		return mark{
+			Step: t.id(), Shape: checksum(shape...), Columns: checksum(versions...), File: t.widths(), Basis: t.basis(),
+		}
 	}
 	shape = append(shape, t.Key)
 	for _, c := range t.readColumns() {
@@ -84,11 +86,11 @@ func (t *source) members() (all []member) {
 
 // continues reports whether rows that were copied under a mark are those of the table, whose mark is now.
 func (t *source) continues(was, now mark) bool {
-	if was.Columns != now.Columns && was.File != now.File {
-		return false
-	}
 	if t.Stream {
 		return was.Shape == now.Shape
+	}
+	if was.Columns != now.Columns && was.File != now.File {
+		return false
 	}
 	return t.cameHarmlessly(was.Shape, now.Shape) || was.Shape == t.shapeIn03()
 }

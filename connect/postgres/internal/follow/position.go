@@ -71,7 +71,7 @@ type mark struct {
 	Step  uint32
 	Shape uint32 // see source.mark
 	// A column was rewritten if both have changed. SET NOT NULL changes only the first, VACUUM FULL only the second.
-	// For a stream the first is the order of its keys.
+	// For a stream the first is the order of its keys, and the second is source.widths.
 	Columns, File uint32
 	From          lsn // transactions that commit before it are in the copy
 	Stage         uint8

@@ -255,7 +255,7 @@ func (r *reader) compare(ctx context.Context, before []*source) error {
 		case !known || was.Stage == due:
 		case t.continues(was, m):
 			m.From, m.Stage = was.From, was.Stage
-			if err := r.checkUnsent(ctx, t, before[t.index], was.Basis, &m); err != nil {
+			if err := r.checkUnsent(ctx, t, before[t.index], was, &m); err != nil {
 				return err
 			}
 			if t.Stream && m.Stage == copying && was.Columns != m.Columns {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"slices"
+
+	"github.com/jackc/pgx/v5/pgtype"
 )
 
 // A basis is what the rows of a stream's table depend on, beside its log. A table is copied again when that
@@ -36,6 +38,47 @@ func (t *source) basis() basis {
 	return b
 }
 
+// widths sums up the types of the columns that the target reads. The low half grows when an integer or a numeric gets
+// a type that needs no rounding, and the high half stands for all else.
+func (t *source) widths() uint32 {
+	var others []any
+	var width uint16
+	for _, c := range t.readColumns() {
+		others = append(others, c.Name)
+		switch c.Declared {
+		case pgtype.Int2OID:
+			width++
+		case pgtype.Int4OID:
+			width += 2
+		case pgtype.Int8OID:
+			width += 3
+		case pgtype.NumericOID:
+			width += numericWidth(c.Modifier)
+		default:
+			others = append(others, c.Declared)
+		}
+	}
+	return checksum(others...)<<16 | uint32(width)
+}
+
+// numericWidth grows with the scale of a numeric. It is above that of the integers, unless the scale is negative.
+func numericWidth(modifier int) uint16 {
+	const base, bits, negative = 4, 0x7ff, 0x400
+	scale := uint16(modifier-base) & bits
+	switch {
+	case modifier < 0: // it keeps all decimals
+		return 4 + negative
+	case scale >= negative:
+		return 0
+	}
+	return 4 + scale
+}
+
+// widens reports whether the types of a stream's table differ from those of an earlier mark by wider numbers.
+func (m *mark) widens(was mark) bool {
+	return was.File != 0 && m.File>>16 == was.File>>16 && m.File > was.File
+}
+
 // unsentSince returns how the rows of a stream's table may have changed without the log, or "".
 func (t *source) unsentSince(was basis) string {
 	switch now := t.basis(); {
@@ -53,21 +96,35 @@ func (t *source) unsentSince(was basis) string {
 
 // checkUnsent compares a stream's table with its stored basis, and may change its new mark. The log may yet explain a
 // difference by a TRUNCATE. So the mark keeps its basis, and the reader fails when it has read the log up to now.
-func (r *reader) checkUnsent(ctx context.Context, t, before *source, was basis, m *mark) error {
-	if t.unsentSince(was) == "" || !r.refusesRisks() {
+func (r *reader) checkUnsent(ctx context.Context, t, before *source, stored mark, m *mark) error {
+	was, widened := stored.Basis, m.widens(stored)
+	if widened { // the catalog does not tell whether USING has changed the values too
+		was.Versions = m.Basis.Versions
+	}
+	why := t.unsentSince(was)
+	if why == "" || !r.refusesRisks() {
 		return nil
 	}
-	kept, err := r.withoutCompaction(ctx, t, before)
-	if err != nil {
-		return err
+	// After a start the earlier files are not known. The first file of a part has the number of the part.
+	first := slices.Clone(t.Parts)
+	for i := range first {
+		first[i].File = first[i].OID
 	}
-	if was.Versions != t.basis().Versions { // a change of a column may have made the files
-		kept = t
+	for _, earlier := range [][]part{before.Parts, first} {
+		if was.Versions != m.Basis.Versions { // a change of a column may have made the files
+			break
+		}
+		kept, err := r.withoutCompaction(ctx, t, earlier, widened)
+		if err != nil {
+			return err
+		}
+		why = kept.unsentSince(was)
+		if why == "" {
+			return nil
+		}
 	}
-	why := kept.unsentSince(was)
 	const text = "step %q emits nothing for rows of table %s that have changed outside of the log: %s"
 	switch {
-	case why == "":
 	case m.Stage == copying:
 		m.Stage = due
 	case r.AcceptLoss:
@@ -86,15 +143,20 @@ func (r *reader) checkUnsent(ctx context.Context, t, before *source, was basis, 
 
 // withoutCompaction returns a table in which the parts that VACUUM FULL or CLUSTER has rewritten have the files that
 // they had before. Only these two commands put rows into a new file that are older than the file. But its age is
-// known only by its row in pg_class, which a later command may have updated.
-func (r *reader) withoutCompaction(ctx context.Context, t, before *source) (*source, error) {
+// known only by its row in pg_class, which a later command may have updated. A rewrite for a wider type counts too.
+func (r *reader) withoutCompaction(ctx context.Context, t *source, before []part, widened bool) (*source, error) {
 	const query = "SELECT EXISTS (SELECT FROM ONLY %s WHERE age(xmin) > " +
 		"(SELECT age(xmin) FROM pg_class WHERE oid = %d)) AS older"
 	kept := *t
 	kept.Parts = slices.Clone(t.Parts)
-	for _, old := range before.Parts {
+	for _, old := range before {
 		i := slices.IndexFunc(t.Parts, func(p part) bool { return p.OID == old.OID && p.File != old.File })
 		if i < 0 {
+			continue
+		}
+		rewrote := func(c column) bool { return c.XID == t.Parts[i].Written.XID }
+		if widened && slices.ContainsFunc(t.readColumns(), rewrote) {
+			kept.Parts[i].File = old.File
 			continue
 		}
 		var rows struct{ Older bool }
