@@ -139,6 +139,8 @@ func (c *Candidate) EpochWritten(now time.Time, revision uint64, err error) {
 }
 
 // Holder returns the holder of the lease, when Next has returned Over.
-func (c *Candidate) Holder(now time.Time) *Holder {
-	return &Holder{claim: c.claim, revision: c.revision, until: c.until, at: now.Add(c.claim.TTL / 3), Epoch: c.lead, Fence: c.fence}
+func (c *Candidate) Holder() *Holder {
+	h := &Holder{claim: c.claim, revision: c.revision, Epoch: c.lead, Fence: c.fence}
+	h.holdUntil(c.until)
+	return h
 }

@@ -53,6 +53,13 @@ func earlier(a, b time.Time) time.Time {
 	return b
 }
 
+// holdUntil notes the end of the lease. The next renewal is due when a third of the lease has passed, however late the
+// answer came: servers that sync each write may take most of that time.
+func (h *Holder) holdUntil(end time.Time) {
+	h.until = end
+	h.next, h.at = Wait, end.Add(h.every()-h.claim.TTL)
+}
+
 // again has the lease renewed again soon.
 func (h *Holder) again(now time.Time) { h.next, h.at = Wait, now.Add(h.every()/10) }
 
@@ -72,8 +79,8 @@ func (h *Holder) Revision() uint64 { return h.revision }
 func (h *Holder) LeaseWritten(now, sent time.Time, revision uint64, err error) {
 	switch {
 	case err == nil:
-		h.full, h.revision, h.until = time.Time{}, revision, sent.Add(h.claim.TTL)
-		h.next, h.at = Wait, now.Add(h.every())
+		h.full, h.revision = time.Time{}, revision
+		h.holdUntil(sent.Add(h.claim.TTL))
 	case errors.Is(err, ErrConflict):
 		h.full, h.next = time.Time{}, ReadLease
 	case errors.Is(err, cluster.ErrFull):

@@ -35,7 +35,7 @@ func TestCandidateLeads(t *testing.T) {
 		t.Fatalf("%+v", s)
 	}
 	c.EpochWritten(began, 8, nil)
-	if h := c.Holder(began); c.Next(began).Request != Over || h.Epoch != 5 || h.Fence != 8 || h.Revision() != 1 {
+	if h := c.Holder(); c.Next(began).Request != Over || h.Epoch != 5 || h.Fence != 8 || h.Revision() != 1 {
 		t.Errorf("%+v", h)
 	}
 }
@@ -50,7 +50,7 @@ func TestCandidateFindsItsEpoch(t *testing.T) {
 		t.Fatalf("%+v", s)
 	}
 	c.EpochRead(now, Value{Revision: 8, Claim: Claim{Nonce: "1", Epoch: 5}}, nil)
-	if h := c.Holder(now); c.Next(now).Request != Over || h.Epoch != 5 || h.Fence != 8 {
+	if h := c.Holder(); c.Next(now).Request != Over || h.Epoch != 5 || h.Fence != 8 {
 		t.Errorf("%+v", h)
 	}
 }
@@ -104,7 +104,7 @@ func holder(t *testing.T) *Holder {
 	c := taken(t)
 	c.EpochRead(began, Value{}, nil)
 	c.EpochWritten(began, 2, nil)
-	return c.Holder(began)
+	return c.Holder()
 }
 
 func TestHolderRenews(t *testing.T) {
@@ -119,6 +119,29 @@ func TestHolderRenews(t *testing.T) {
 			t.Fatalf("%+v", s)
 		}
 		h.LeaseWritten(now, now, h.Revision()+1, nil)
+	}
+}
+
+// A candidate takes over and keeps the lease on servers that need almost a third of its TTL to sync each write.
+func TestSlowWrites(t *testing.T) {
+	const write = ttl * 3 / 10
+	c, now := taken(t), began.Add(write)
+	c.EpochRead(now, Value{}, nil)
+	now = now.Add(write)
+	c.EpochWritten(now, 2, nil)
+	h := c.Holder()
+	for now.Before(began.Add(10 * ttl)) {
+		s := h.Next(now)
+		if s.Request == Wait {
+			now = s.At
+			continue
+		}
+		answered := now.Add(write)
+		if s.Request != WriteLease || answered.After(s.At) {
+			t.Fatalf("after %v there is no time for a renewal: %+v, %v", now.Sub(began), s, h.Err())
+		}
+		h.LeaseWritten(answered, now, h.Revision()+1, nil)
+		now = answered
 	}
 }
 

@@ -117,7 +117,7 @@ func (s *site) next() (lines []string) {
 			continue
 		case Over:
 			if s.candidate != nil {
-				s.holder, s.candidate = s.candidate.Holder(s.now), nil
+				s.holder, s.candidate = s.candidate.Holder(), nil
 				note("lead epoch %d, fence %d, until %v", s.holder.Epoch, s.holder.Fence, s.holder.Until().Sub(began))
 				continue
 			}

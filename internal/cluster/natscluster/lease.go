@@ -52,7 +52,7 @@ func Campaign(ctx context.Context, nc *nats.Conn, p Subjects, name string, ttl t
 	for {
 		switch s := c.Next(time.Now()); s.Request {
 		case lease.Over:
-			l := newLeadership(b, c.Holder(time.Now()))
+			l := newLeadership(b, c.Holder())
 			l.start()
 			return l, nil
 		case lease.Wait:

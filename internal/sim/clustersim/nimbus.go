@@ -88,7 +88,7 @@ func (n *nimbus) candidacy() {
 	}
 	switch s.Request {
 	case lease.Over:
-		n.lead(c.Holder(n.clock()))
+		n.lead(c.Holder())
 	case lease.Wait:
 		n.waits.reset(&n.proc, n.left(s.At), next)
 	case lease.ReadLease:
