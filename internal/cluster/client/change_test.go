@@ -87,6 +87,29 @@ func TestUnknownOutcome(t *testing.T) {
 	}
 }
 
+// A command that waits for its handover outlasts a takeover, and gives up if no nimbus follows.
+func TestHandoverOutlastsTakeover(t *testing.T) {
+	for outage, outlasts := range map[time.Duration]bool{12 * time.Second: true, time.Hour: false} {
+		natstest.Bubble(t, func(t *testing.T) {
+			s := standin.StartInProcess(t)
+			done, back := standin.Description(), time.Now().Add(outage)
+			done.Record.Handovers = []cluster.HandoverResult{{Nonce: "n"}}
+			s.Handle("askback.api.view."+cluster.VerbDescribe, func(m *nats.Msg) {
+				if time.Now().After(back) {
+					_ = m.RespondMsg(standin.Reply(m, done))
+				}
+			})
+			begun := standin.Description().Record
+			begun.Handover = &cluster.Handover{Nonce: "n"}
+			c := dial(t, s, func(o *Options) { o.Timeout = 5 * time.Second })
+			_, err := c.handed(t.Context(), &begun, "n", nil)
+			if outlasts && err != nil || !outlasts && !errors.As(err, new(*UnknownError)) {
+				t.Errorf("without a nimbus for %v: %v", outage, err)
+			}
+		})
+	}
+}
+
 // A savepoint that is interrupted on its way to nimbus is ended after it has begun. If nimbus is silent, it may yet begin.
 func TestInterruptedSavepoint(t *testing.T) {
 	for _, answers := range []bool{true, false} {

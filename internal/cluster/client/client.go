@@ -149,11 +149,26 @@ func (c *Client) recordAfter(ctx context.Context, pause time.Duration, name stri
 	if err := retry.Sleep(ctx, pause); err != nil {
 		return nil, err
 	}
-	d, err := c.Describe(ctx, name)
+	d, err := c.progress(ctx, name)
 	if err != nil {
 		return nil, err
 	}
 	return &d.Record, nil
+}
+
+// takeover is the time in which the NATS servers elect a leader, and a nimbus takes the lease after that.
+const takeover = 30 * time.Second
+
+// progress is Describe for a command that waits for the end of what it has begun. The next nimbus carries that on, so
+// progress outlasts a takeover, even with a shorter Timeout.
+func (c *Client) progress(ctx context.Context, name string) (*cluster.Description, error) {
+	until := time.Now().Add(takeover)
+	for {
+		d, err := c.Describe(ctx, name)
+		if !unavailable(err) || ctx.Err() != nil || time.Now().After(until) {
+			return d, err
+		}
+	}
 }
 
 // Kill ends a topology: its spouts at once, its workers and its log after wait.

@@ -115,7 +115,7 @@ func (c *Client) watchForProblems(ctx context.Context, before *cluster.Descripti
 		if err := retry.Sleep(ctx, cluster.HeartbeatEvery); err != nil {
 			return err
 		}
-		d, err := c.Describe(ctx, name)
+		d, err := c.progress(ctx, name)
 		if err != nil {
 			return fmt.Errorf("%s has the new secrets, and it is unknown whether they work: %w", name, err)
 		}
@@ -184,7 +184,7 @@ const restartWait = time.Minute
 func (c *Client) awaitSecrets(ctx context.Context, r *cluster.Record) error {
 	name, id := r.Spec.Name, r.Secrets().ID
 	for until := time.Now().Add(restartWait); ; {
-		d, err := c.Describe(ctx, name)
+		d, err := c.progress(ctx, name)
 		if err != nil {
 			return fmt.Errorf("%s has the new secrets, but its workers may not yet: %w", name, err)
 		}

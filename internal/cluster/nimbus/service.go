@@ -210,9 +210,9 @@ func handle[Q any](t *term, most int, decide decision[Q]) micro.Handler {
 				r.send(nil, err)
 			}
 		}
-		if !t.enqueue(do) {
+		if err := t.enqueue(do); err != nil {
 			t.lanes.leave(lane)
-			r.send(nil, loop.ErrBusy)
+			r.send(nil, err)
 		}
 	})
 }

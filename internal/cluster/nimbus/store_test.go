@@ -2,6 +2,7 @@ package nimbus
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -77,13 +78,22 @@ func TestLanes(t *testing.T) {
 // A request that finds the loop's queue full leaves the lane of its worker, whose next request waits again.
 func TestLaneOfFullQueue(t *testing.T) {
 	l := newTerm(&Nimbus{log: zap.NewNop()}, nil, nil, nil, nil, nil)
-	for l.enqueue(func(context.Context) {}) {
+	for l.enqueue(func(context.Context) {}) == nil {
 	}
 	renew := handle(l, maxRequest, func(context.Context, sender, *cluster.LoginRequest, reply) error { return nil })
 	renew.Handle(fromWorker{})
 	<-l.steps
 	if renew.Handle(fromWorker{}); len(l.steps) != maxSteps {
 		t.Error("a worker that was refused once is refused for ever")
+	}
+}
+
+// A nimbus that has lost its lease says so, and not that it is busy.
+func TestRequestAfterTerm(t *testing.T) {
+	l := newTerm(&Nimbus{log: zap.NewNop()}, nil, nil, nil, nil, nil)
+	close(l.ended)
+	if err := l.enqueue(func(context.Context) {}); !errors.Is(err, cluster.ErrOver) {
+		t.Error(err)
 	}
 }
 

@@ -236,8 +236,16 @@ func (t *term) publish(events ...cluster.Event) {
 	}
 }
 
-// enqueue gives the loop something to do, and reports whether it will.
-func (t *term) enqueue(do step) bool { return !routine.Ready(t.ended) && routine.Offer(t.steps, do) }
+// enqueue gives the loop something to do, or returns why it will not.
+func (t *term) enqueue(do step) error {
+	if routine.Ready(t.ended) {
+		return loop.ErrOver
+	}
+	if !routine.Offer(t.steps, do) {
+		return loop.ErrBusy
+	}
+	return nil
+}
 
 // enqueueWait is enqueue for steps that must not be lost while the term goes on: it waits for room.
 func (t *term) enqueueWait(ctx context.Context, do step) {
