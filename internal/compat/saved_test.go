@@ -110,10 +110,10 @@ func beginFrom(t *testing.T, s scenario.Scenario, fixture []byte, pg *pgtest.Ser
 // What release 0.1 left at a kill is drained by the same program, and then goes to other numbers of tasks.
 func TestRescaleFormat1(t *testing.T) { rescale(t, 1, "-backtrack") }
 
-// What release 0.2 has drained does so at once.
+// What release 0.2 has drained needs the same program first too, since its state cannot be compared with another.
 func TestRescaleFormat6(t *testing.T) { rescale(t, 6, savedSuffix) }
 
-// So does what release 0.3 has drained.
+// What release 0.3 has drained goes to other numbers of tasks at once.
 func TestRescaleFormat7(t *testing.T) { rescale(t, 7, savedSuffix) }
 
 func rescale(t *testing.T, format int, suffix string) {
@@ -128,7 +128,13 @@ func rescale(t *testing.T, format int, suffix string) {
 			defer cancel()
 			e, now := &scenario.Env{Size: scenario.Size, Read: func(string, int64) {}}, make(chan struct{})
 			close(now)
-			if suffix != savedSuffix && !must.Get(askback.Run(ctx, s.Build(e), append(s.Options(e), askback.WithDrain(now, 0))...)).Drained {
+			if format == 6 {
+				_, err := askback.Run(ctx, s.Build(e).Builder().Rescale(steps), s.Options(e)...)
+				if err == nil || !strings.Contains(err.Error(), "build the unchanged program with this release") {
+					t.Fatalf("%v, want a refusal of the changed plan", err)
+				}
+			}
+			if format <= 6 && !must.Get(askback.Run(ctx, s.Build(e), append(s.Options(e), askback.WithDrain(now, 0))...)).Drained {
 				t.Fatal("the input has ended before the drain")
 			}
 			report := must.Get(askback.Run(ctx, s.Build(e).Builder().Rescale(steps), s.Options(e)...))

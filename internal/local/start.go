@@ -155,7 +155,7 @@ func (r *run) moveFromParting(ctx context.Context, f *facts, why lifecycle.Reaso
 	if err := f.changes.Err(); err != nil {
 		return Classify(r.refused("that the earlier program has left", err, life.Spent), ErrOtherPlan)
 	}
-	if why != lifecycle.Damaged && rules.OfFormat(r.log.Label().Format).StoresNoMeaning() {
+	if (f.wants.OtherPlan || f.wants.Moves) && r.writtenBy().StoresNoMeaning() {
 		return Classify(fmt.Errorf("askback: release 0.2 or earlier has written the state of topology %q, and has "+
 			"stored nothing to compare a changed program with: build the unchanged program with this release, "+
 			"let it read some input, stop it, and then start this one", r.plan.Name), ErrOtherPlan)
@@ -169,6 +169,14 @@ func (r *run) moveFromParting(ctx context.Context, f *facts, why lifecycle.Reaso
 	}
 	r.start.Exact = true
 	return nil
+}
+
+// writtenBy returns the rules of the log, also if another plan has made it.
+func (r *run) writtenBy() rules.Rules {
+	if other := r.log.OtherPlan(); other != nil {
+		return rules.OfFormat(other.Format)
+	}
+	return rules.OfFormat(r.log.Label().Format)
 }
 
 // refusal returns the error of a start that is refused.

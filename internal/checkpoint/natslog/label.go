@@ -48,6 +48,7 @@ type PlanError struct {
 	Topology   string
 	Made, Mine string // versions of the plans, in hexadecimal
 	Program    string // that of the log's Label
+	Format     int    // that of the log's Label
 	Remedy     string // default: that for a reader of the log
 }
 
@@ -142,7 +143,11 @@ func (l *Log) openLabel(ctx context.Context, info *jetstream.StreamInfo) error {
 		mine = l.opt.PlanOf(label.Format)
 	}
 	if label.Plan != 0 && label.Plan != mine {
-		if l.other = (&PlanError{Topology: l.opt.Topology, Made: hex(label.Plan), Mine: hex(mine), Program: label.Program}); l.opt.AnyPlan {
+		l.other = &PlanError{
+			Topology: l.opt.Topology, Made: hex(label.Plan), Mine: hex(mine),
+			Program: label.Program, Format: label.Format,
+		}
+		if l.opt.AnyPlan {
 			return nil
 		}
 		return l.other
