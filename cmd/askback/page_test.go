@@ -235,7 +235,9 @@ func (v viewer) shows(selector, text string) {
 func (v viewer) inspect(name string) {
 	v.t.Helper()
 	weight := 0
-	v.Eval(`Promise.all([location.href, "/style.css", "/page.js", "/icon.svg"].map(async at => (await (await fetch(at)).blob()).size)).then(all => all.reduce((a, b) => a + b))`, &weight)
+	v.Eval(`Promise.all([location, ...document.querySelectorAll("link[href], script[src]")]
+		.map(async e => (await (await fetch(e.href ?? e.src)).blob()).size))
+		.then(all => all.reduce((a, b) => a + b))`, &weight)
 	if v.t.Logf("%s: %d kB", name, weight/1000); weight > 150_000 {
 		v.t.Errorf("page %s weighs %d bytes", name, weight)
 	}

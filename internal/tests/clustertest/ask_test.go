@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"os"
+	"path/filepath"
 	"runtime"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/cluster/view"
 	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/transport/localkey"
 )
 
 // Tests change a cluster with the command line, but watch it over a connection of their own: a
@@ -65,6 +67,9 @@ func (f *fixture) connect(who string) session {
 	name := bytes.TrimSpace(must.Get(f.op.Run(f.t.Context(), "ip", "netns", "identify")))
 	s := session{user: must.Get(c.User())}
 	f.await("a NATS server takes "+who, func() bool {
+		if f.open {
+			c.LocalKey = f.devKey()
+		}
 		var err error
 		s.Conn, err = c.Connect("test", s.user, nats.SetCustomDialer(namespace("/var/run/netns/"+string(name))),
 			nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})) // servers are killed
@@ -72,6 +77,12 @@ func (f *fixture) connect(who string) session {
 	})
 	f.t.Cleanup(s.Close)
 	return s
+}
+
+// devKey returns the key of "askback dev", which is in the lab's XDG_CONFIG_HOME; "" until the server listens.
+func (f *fixture) devKey() localkey.Key {
+	seed, _ := os.ReadFile(filepath.Join(f.lab.Dir(), "askback", "servers", "127.0.0.1-4222.nk"))
+	return localkey.Key(bytes.TrimSpace(seed))
 }
 
 // request sends a request that only reads, again and again until a nimbus answers.

@@ -88,7 +88,7 @@ type fixture struct {
 	programs string
 	dir      string // keys, stores, results
 	servers  string // URLs
-	open     bool   // without credentials, on one host
+	open     bool   // "askback dev": one host, and no roles
 	operator session
 
 	natsHosts, nimbusHosts, hosts []*netlab.Host

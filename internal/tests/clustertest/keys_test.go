@@ -19,8 +19,9 @@ import (
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
-// loginFor is how long the credentials of workers hold while keys are replaced.
-const loginFor = 10 * time.Second
+// loginFor is how long the credentials of workers hold while keys are replaced. They are renewed after half of
+// it, and the other half must outlast an election of the NATS servers and a takeover of nimbus.
+const loginFor = 30 * time.Second
 
 // TestKeys types docs/guides/keys.md while a job counts words. Afterwards each file that a host holds is another one,
 // the old ones are of no use, and the counts are exact.
