@@ -134,7 +134,8 @@ func rescale(t *testing.T, format int, suffix string) {
 					t.Fatalf("%v, want a refusal of the changed plan", err)
 				}
 			}
-			if format <= 6 && !must.Get(askback.Run(ctx, s.Build(e), append(s.Options(e), askback.WithDrain(now, 0))...)).Drained {
+			draining := append(s.Options(e), askback.WithDrain(now, 0))
+			if format <= 6 && !must.Get(askback.Run(ctx, s.Build(e), draining...)).Drained {
 				t.Fatal("the input has ended before the drain")
 			}
 			report := must.Get(askback.Run(ctx, s.Build(e).Builder().Rescale(steps), s.Options(e)...))

@@ -117,7 +117,7 @@ func (s *site) start(bin, name string, args ...string) {
 func (s *site) startNimbus(bin, name string) {
 	args := []string{"nimbus", "--name", name, "--detection", detection}
 	if s.secured {
-		args = append(args, "--trust", "keys/trust", "--issuer", "keys/issuer.json", "--durability", "process")
+		args = append(args, "--trust", "keys/trust", "--issuer", "keys/issuer.json")
 	}
 	s.start(bin, name, args...)
 }

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -32,6 +33,10 @@ func (s *site) upgrade(present string) {
 	}
 	if s.secured {
 		output(s.T, s.dir, filepath.Join(present, "askback"), "auth", "upgrade", "keys")
+		s.syncEachWrite()
+		for _, name := range []string{"nimbus-1", "nimbus-2"} {
+			args[name] = append(args[name], "--durability", "power")
+		}
 	}
 	for _, name := range names {
 		if isServer(name) {
@@ -45,6 +50,15 @@ func (s *site) upgrade(present string) {
 		}
 	}
 	s.awaitUp(present)
+}
+
+// syncEachWrite edits the servers' configurations as their operator does.
+func (s *site) syncEachWrite() {
+	setting := regexp.MustCompile(`sync_interval: .*`)
+	for _, path := range must.Get(filepath.Glob(s.path("keys", "server-*.conf"))) {
+		text := setting.ReplaceAll(must.Get(os.ReadFile(path)), []byte("sync_interval: always"))
+		must.Do(s, os.WriteFile(path, text, 0o600))
+	}
 }
 
 // checkRefusal fails unless an error names both runtimes.
