@@ -49,6 +49,12 @@ func formOf(t reflect.Type) form {
 	return noForm
 }
 
+// HasForm reports whether a type is read by other code than the codec's. Its values may refer to what others share.
+func HasForm(t reflect.Type) bool { return formOf(t) != noForm }
+
+// IsMessage reports whether a type is carried as a protobuf message.
+func IsMessage(t reflect.Type) bool { return formOf(t) == messageForm }
+
 // methods holds the methods by which a form is written and read.
 var methods = map[form]struct {
 	write, read    string

@@ -16,6 +16,8 @@ import (
 type scrubber struct {
 	same  func() bool // reports whether the sample still has its key
 	tries *int        // that are left
+	// foreign is set within a value that other code has read. What it refers to may be shared, and is never changed.
+	foreign bool
 }
 
 // scrubTries bounds the calls of a key function for one sample. Each byte of a key takes about two.
@@ -23,7 +25,7 @@ const scrubTries = 1 << 12
 
 // scrub scrubs a value that shares nothing with any other. It reports false if it has run out of tries.
 func scrub(v reflect.Value, same func() bool) bool {
-	s := scrubber{same, new(scrubTries)}
+	s := scrubber{same: same, tries: new(scrubTries)}
 	s.value(v)
 	return *s.tries >= 0
 }
@@ -60,13 +62,17 @@ func (s scrubber) value(v reflect.Value) {
 		if !s.try(v, "x") {
 			s.text(v)
 		}
-	case kind == reflect.Struct && !codec.Marshals(t):
-		s.fields(v, false)
-	case kind == reflect.Pointer:
+	case kind == reflect.Struct && !codec.Marshals(t) && !codec.HasForm(t):
+		s.fields(v, s.foreign)
+	case kind == reflect.Pointer && !s.foreign && !codec.HasForm(t):
 		s.value(v.Elem())
 	case s.try(v, nil):
+	case codec.IsMessage(t):
+		s.message(v)
 	case kind == reflect.Struct:
+		s.foreign = true
 		s.fields(v, true)
+	case s.foreign || codec.HasForm(t):
 	case kind == reflect.Slice || kind == reflect.Array:
 		for i := range v.Len() {
 			s.value(v.Index(i))
@@ -84,9 +90,24 @@ func (s scrubber) fields(v reflect.Value, exportedOnly bool) {
 		if f := v.Field(i); f.CanSet() {
 			s.value(f)
 		} else if !exportedOnly {
-			s.value(reflect.NewAt(f.Type(), unsafe.Pointer(f.UnsafeAddr())).Elem())
+			s.value(settable(f))
 		}
 	}
+}
+
+// message scrubs a protobuf message. Two of its private fields hold data, and another refers to tables that all
+// messages of its type share.
+func (s scrubber) message(v reflect.Value) {
+	for _, name := range []string{"unknownFields", "extensionFields"} {
+		if f := v.FieldByName(name); f.IsValid() {
+			s.try(settable(f), nil)
+		}
+	}
+	s.fields(v, true)
+}
+
+func settable(private reflect.Value) reflect.Value {
+	return reflect.NewAt(private.Type(), unsafe.Pointer(private.UnsafeAddr())).Elem()
 }
 
 func (s scrubber) entries(m reflect.Value) {

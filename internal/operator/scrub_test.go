@@ -6,6 +6,11 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/apipb"
+
+	"github.com/askback/askback/internal/testkit/must"
 )
 
 type payment struct {
@@ -38,5 +43,49 @@ func TestScrub(t *testing.T) {
 		if strings.Contains(text, "secret") || strings.Contains(text, "4242") || p.Card == "" {
 			t.Errorf("%s: the sample is %s", name, text)
 		}
+	}
+}
+
+// A message refers to the tables of its type, which must stay as they are.
+func TestScrubMessage(t *testing.T) {
+	whole := &apipb.Api{Name: "secret", Methods: []*apipb.Method{{Name: "key", RequestTypeUrl: "secret"}}}
+	const unknownField = "\x7a\x06secret"
+	sample := new(apipb.Api)
+	must.Do(t, proto.Unmarshal(append(must.Get(proto.Marshal(whole)), unknownField...), sample))
+	scrub(reflect.ValueOf(&sample).Elem(), func() bool { return sample.Methods[0].Name == "key" })
+	if text := string(must.Get(proto.Marshal(sample))); strings.Contains(text, "secret") || !strings.Contains(text, "key") {
+		t.Errorf("the sample is %q", text)
+	}
+	again := new(apipb.Api)
+	must.Do(t, proto.Unmarshal(must.Get(proto.Marshal(whole)), again))
+	if !proto.Equal(again, whole) {
+		t.Errorf("another message is read as %v", again)
+	}
+}
+
+type currency struct{ Code, Name string }
+
+var euro = currency{"EUR", "euro"}
+
+// A priced reads itself, and then refers to a variable.
+type priced struct {
+	Cents int64
+	In    *currency
+}
+
+func (p priced) MarshalText() ([]byte, error) { return fmt.Append(nil, p.Cents), nil }
+
+func (p *priced) UnmarshalText(text []byte) error {
+	p.In = &euro
+	_, err := fmt.Sscan(string(text), &p.Cents)
+	return err
+}
+
+func TestScrubLeavesWhatIsShared(t *testing.T) {
+	var sample priced
+	must.Do(t, sample.UnmarshalText([]byte("4242")))
+	scrub(reflect.ValueOf(&sample).Elem(), func() bool { return sample.In.Code == "EUR" })
+	if sample.Cents == 4242 || euro.Name != "euro" {
+		t.Errorf("the sample has %d cents, and the variable is %v", sample.Cents, euro)
 	}
 }
