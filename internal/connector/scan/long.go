@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect"
@@ -44,6 +45,14 @@ func (s *Scanner[F]) Bound(ctx context.Context) {
 		s.passer.SplitLong()
 		s.window = max(s.MaxRecord, DefaultMaxRecord) + aroundRecord
 	}
+}
+
+// GivesUpAfter returns the length of a first line at which the source fails, however the text goes on.
+func (s *Scanner[F]) GivesUpAfter() int64 {
+	if s.strict && s.Skip == 0 && (s.Splitter == nil || s.passer != nil) {
+		return maxSought
+	}
+	return math.MaxInt64
 }
 
 // beginLong begins to pass over the record that the buffer begins with.

@@ -5,6 +5,7 @@ import (
 	"compress/gzip"
 	"fmt"
 	"io"
+	"math"
 	"strings"
 
 	"github.com/askback/askback/internal/connector/plaintext"
@@ -89,15 +90,30 @@ func (o *Opened) Blame(err error, line int64) error {
 
 // FormOf tells FormLF from FormCR, for a text that is just attached to b. It looks at the beginning, and only then at
 // the rest. A text that is damaged counts as far as it can be read, so the answer follows from the content.
-func (o *Opened) FormOf(b *scan.Buffer) (Form, error) {
+// A text without any line end in its first far bytes counts as FormLF, and the rest of it is not read.
+func (o *Opened) FormOf(b *scan.Buffer, far int64) (Form, error) {
 	found := b.Fill() == nil && bytes.IndexByte(b.Rest(), '\n') >= 0
 	if !found && !b.Dry {
-		_, found, _ = o.Measure(FormLF, 0, 1<<62) // its error is o.failed
+		found = o.lacksLineEnds(far) || o.hasFeed()
 	}
 	if found {
 		return FormLF, nil
 	}
 	return FormCR, o.Failed
+}
+
+// lacksLineEnds reports whether the text has far bytes, and no line end of either form among them.
+func (o *Opened) lacksLineEnds(far int64) bool {
+	lacks := func(f Form) bool {
+		length, found, _ := o.Measure(f, 0, far) // its error is o.Failed
+		return !found && length >= far
+	}
+	return far < math.MaxInt64 && lacks(FormLF) && lacks(FormCR)
+}
+
+func (o *Opened) hasFeed() bool {
+	_, found, _ := o.Measure(FormLF, 0, math.MaxInt64) // its error is o.Failed
+	return found
 }
 
 // Measure returns how far it is from an offset to the end of a line, and whether there is one. It stops after about far bytes.

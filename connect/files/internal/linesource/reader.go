@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"path/filepath"
 	"slices"
 	"sync/atomic"
@@ -286,7 +287,7 @@ func (r *Reader) beginFile(f fsys.File) error {
 	if err := r.open(spot{form: fsys.FormLF}); err != nil {
 		return err
 	}
-	form, err := r.File.FormOf(&r.Lines.Buffer)
+	form, err := r.File.FormOf(&r.Lines.Buffer, math.MaxInt64)
 	if err != nil {
 		return errors.Join(err, r.closeFile())
 	}

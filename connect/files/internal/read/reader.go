@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math"
 
 	"github.com/askback/askback/connect"
 	"github.com/askback/askback/connect/files/internal/fsys"
@@ -37,7 +38,11 @@ func (r *Reader) seek(at scan.End[Evidence]) (err error) {
 		return err
 	}
 	if !r.Binary {
-		if form, err = r.file.FormOf(&r.Buffer); err == nil && form == fsys.FormCR {
+		far := r.GivesUpAfter()
+		if at.Offset > 0 { // an earlier run has got past the first line
+			far = math.MaxInt64
+		}
+		if form, err = r.file.FormOf(&r.Buffer, far); err == nil && form == fsys.FormCR {
 			err = r.textFrom(form, 0)
 		}
 		if err != nil {
