@@ -21,9 +21,25 @@ func (c *compiler) checkEmission(n *node) {
 	default:
 		return
 	}
-	if from := n.endlessSource(); from != nil && c.t.feedsSink(n.outputs[0]) {
-		c.refuse(n, "it emits its results when its input ends, and source %q never ends: %s", from.name, remedy)
+	from := n.endlessSource()
+	if from == nil || !c.t.feedsSink(n.outputs[0]) {
+		return
 	}
+	const never = "it emits its results when its input ends, and source %q never ends: %s"
+	if c.t.isTrial() {
+		c.warn(n, never, from.name, remedy)
+		return
+	}
+	c.refuse(n, never, from.name, remedy)
+}
+
+// isTrial reports whether the job has no connector: it generates all of its values, and ends only in ForEach. Such a
+// job may be run just for its state or its load.
+func (t *Topology) isTrial() bool {
+	return !slices.ContainsFunc(t.nodes, func(n *node) bool {
+		_, generates := n.from.(interface{ generates() })
+		return n.kind == source && !generates || n.kind == sink && !n.plain
+	})
 }
 
 // endlessSource returns a source before the step that is known never to end; nil if there is none.

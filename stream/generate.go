@@ -42,6 +42,9 @@ func (g *Generator[T]) Rate(perSecond float64) *Generator[T] {
 // Endless reports whether the source never ends; see Source.
 func (g *Generator[T]) Endless() bool { return g.n == 0 && !g.none }
 
+// generates marks a source that reads nothing from outside the job.
+func (*Generator[T]) generates() {}
+
 // New returns the reader of one task.
 func (g *Generator[T]) New() Reader[T] {
 	r := &generated[T]{}
