@@ -23,8 +23,15 @@ import (
 	"github.com/askback/askback/tuple"
 )
 
+// byName are the programs that a copy of the test binary is under another name.
+var byName = map[string]func(){}
+
 // TestMain lets the test binary be the processes that bench starts, and a topology program.
 func TestMain(m *testing.M) {
+	if program := byName[filepath.Base(os.Args[0])]; program != nil && !askback.InCluster() {
+		program()
+		return
+	}
 	if len(os.Args) > 1 && (strings.HasPrefix(os.Args[1], "bench-") || os.Args[1] == "dev") {
 		main()
 		return
@@ -36,6 +43,9 @@ func TestMain(m *testing.M) {
 		program := cli.Program{Name: "numbers", Args: "[bad]", Build: func(args []string) (topology.Topology, error) {
 			if len(args) > 0 && faulty[args[0]] != nil {
 				return faulty[args[0]](), nil
+			}
+			if len(args) == 1 && args[0] == "clinic" {
+				return clinic(), nil
 			}
 			if len(args) == 2 && args[0] == "visits" {
 				return visits(args[1]), nil
