@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"net/url"
 	"slices"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/internal/testkit/natstest"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/stream"
@@ -136,17 +136,24 @@ func (w *wrapping) Next(ctx context.Context, out func(int)) error {
 	return nil
 }
 
-func TestWrappedEndKeepsCombinedValuesAndWarns(t *testing.T) {
-	top, got := stream.New("t"), int64(0)
-	counts := stream.KeyBy(stream.From(top, "in", wrapping{brokenOnce{err: new(error)}}), itself).Combine().Count("count")
-	stream.ForEach(counts, "each", func(_ context.Context, e stream.Entry[int, int64]) error {
-		got = e.Value
-		return nil
-	})
-	var logged strings.Builder
-	must.Get(askback.Run(t.Context(), top, askback.WithLogger(slog.New(slog.NewTextHandler(&logged, nil)))))
-	if got != 1 || !strings.Contains(logged.String(), "read: EOF") {
-		t.Errorf("a count of %d, and the log has %q", got, &logged)
+// Only a bare io.EOF ends a source. A wrapped one is a failure, so no count is emitted as if it were final.
+func TestOnlyABareEOFEndsASource(t *testing.T) {
+	count := func(source stream.Source[int]) (got []int64, err error) {
+		top := stream.New("t")
+		counts := stream.KeyBy(stream.From(top, "in", source), itself).Combine().Count("count")
+		stream.ForEach(counts, "each", func(_ context.Context, e stream.Entry[int, int64]) error {
+			got = append(got, e.Value)
+			return nil
+		})
+		natstest.Bubble(t, func(t *testing.T) { _, err = askback.Run(t.Context(), top) })
+		return got, err
+	}
+	bare := brokenOnce{err: new(error)}
+	if got, err := count(bare); err != nil || !slices.Equal(got, []int64{1}) {
+		t.Errorf("a bare io.EOF gives the counts %v: %v", got, err)
+	}
+	if got, err := count(wrapping{bare}); !strings.Contains(fmt.Sprint(err), "read: EOF") || len(got) > 0 {
+		t.Errorf("a wrapped io.EOF gives the counts %v: %v", got, err)
 	}
 }
 

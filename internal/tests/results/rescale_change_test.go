@@ -60,7 +60,7 @@ func (c change) run(t *testing.T) (plan string, results []string, err error) {
 			}
 		}, choices, k))
 	}
-	if (refused == nil) != (changes.Err() == nil) {
+	if now.rules.RefusesRisks() && (refused == nil) != (changes.Err() == nil) { // a deploy has no earlier rules
 		t.Errorf("beforehand: %v; the tasks: %v", changes.Err(), refused)
 	}
 	for _, ch := range changes {
@@ -125,10 +125,16 @@ func TestEachKindOfStep(t *testing.T) {
 	for _, c := range steps {
 		t.Run(c.name, func(t *testing.T) {
 			plan, results, err := change{before: c.declare, after: c.declare, tasks: [2]int{1, 1}}.run(t)
-			if plan != "" || err != nil {
+			switch {
+			case c.name == "process untimed" || c.name == "subkeys untimed": // only an earlier release's log runs so
+				if !strings.HasPrefix(plan, "refused step") || !strings.Contains(plan, "TimeBy") {
+					t.Errorf("the same program is not refused: %s, %v", plan, err)
+				}
+			case plan != "" || err != nil:
 				t.Fatalf("the same program: %s, %v", plan, err)
+			default:
+				rescaleSame(t, results, uninterrupted(t, c.declare, 0))
 			}
-			rescaleSame(t, results, uninterrupted(t, c.declare, 0))
 			plan, _, _ = change{before: c.declare, after: nothing, tasks: [2]int{1, 1}}.run(t)
 			if !strings.Contains(plan, "dormant step the program has no such step, and its state is kept: to delete it, give --drop-state step\n") && !strings.HasSuffix(plan, "--drop-state step") {
 				t.Errorf("without the step:\n%s", plan)
