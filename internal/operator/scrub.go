@@ -87,9 +87,13 @@ func (s scrubber) value(v reflect.Value) {
 // fields scrubs those of a struct. The private ones of a type that encodes itself may depend on each other.
 func (s scrubber) fields(v reflect.Value, exportedOnly bool) {
 	for i := range v.NumField() {
-		if f := v.Field(i); f.CanSet() {
+		switch f := v.Field(i); {
+		case f.CanSet():
 			s.value(f)
-		} else if !exportedOnly {
+		case exportedOnly:
+		case f.Kind() == reflect.Pointer: // its target may be shared, as is the zone in a type defined as time.Time
+			s.try(settable(f), nil)
+		default:
 			s.value(settable(f))
 		}
 	}

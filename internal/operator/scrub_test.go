@@ -89,3 +89,13 @@ func TestScrubLeavesWhatIsShared(t *testing.T) {
 		t.Errorf("the sample has %d cents, and the variable is %v", sample.Cents, euro)
 	}
 }
+
+func TestScrubLeavesAZone(t *testing.T) {
+	type day time.Time
+	zone := time.FixedZone("east", 3600)
+	sample := day(time.Unix(4242e5, 0).In(zone))
+	scrub(reflect.ValueOf(&sample).Elem(), func() bool { return true })
+	if name, offset := time.Unix(0, 0).In(zone).Zone(); zone.String() != "east" || name != "east" || offset != 3600 {
+		t.Errorf("the zone is %v, with %s at %d", zone, name, offset)
+	}
+}
