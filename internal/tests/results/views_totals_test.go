@@ -331,7 +331,8 @@ type LargeOrder struct {
 }
 
 func largeOrders(s shop) table.Table[LargeOrder] {
-	mean := table.Total(s.orders, "18-mean", table.Avg(Order.total))
+	orZero := func(d *decimal.Decimal) decimal.Decimal { return valueOr(d, decimal.Decimal{}) }
+	mean := table.Total(s.orders, "18-mean", table.Then(table.Nullable(table.Avg(Order.total)), orZero))
 	large := table.Compare(s.orders, mean, Order.total, decimal.FromInt(2).Mul).Above("18-large")
 	return table.Map(large, "18", func(o Order) LargeOrder { return LargeOrder{o.ID, o.CustomerID, o.Total} })
 }
