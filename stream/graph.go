@@ -45,6 +45,7 @@ type node struct {
 	tick             time.Duration // 0: never
 
 	// Its state.
+	passesOn  bool         // it keeps no part of a value that it has emitted
 	keeps     bool         // state, or effects outside: it must not run twice for a tuple
 	plain     bool         // it is a sink without any state; see ForEach
 	small     bool         // its state is small, and part of the position of a source that it is fused with

@@ -68,7 +68,8 @@ func (n *node) reuse() operator.Reuse {
 	switch {
 	case n.piecemeal:
 		return operator.ReusesBuffers
-	case n.assigns || n.combines || n.table != nil || n.state.Running: // the last copies its results itself
+	case n.assigns || n.combines || n.passesOn || n.table != nil:
+	case n.state.Running: // it copies its results itself
 	case n.keeps && n.kind == step:
 		return operator.ReusesState
 	}

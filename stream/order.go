@@ -78,7 +78,7 @@ func (n *node) needsTimes(remedy string) {
 // ordered adds a step that emits values of the stream as they are.
 func (g *grouped) ordered(name, method string, values *operator.Type) (*node, *output) {
 	n := declared(g.t, name).add(name, step, g.port(values))
-	n.keeps, n.timed = true, true
+	n.keeps, n.timed, n.passesOn = true, true, true
 	if g.combine || g.every > 0 || g.expire > 0 {
 		n.t.reject(name, "%s emits values and aggregates none: leave out Combine, Every and ExpireAfter", method)
 	}

@@ -64,6 +64,17 @@ func (x *Instance) HasSink() bool {
 	return slices.ContainsFunc(x.steps, func(s *step) bool { return s.Sink })
 }
 
+// WritesAtOnce reports whether a step is a sink whose effects do not wait for a snapshot.
+func (x *Instance) WritesAtOnce() bool {
+	return slices.ContainsFunc(x.steps, func(s *step) bool {
+		if !s.Sink {
+			return false
+		}
+		_, commits := s.User.(bolt.Committer)
+		return !commits
+	})
+}
+
 // Export yields the state of one of the operator's steps. It is called between calls, and changes no
 // result. Yield may keep the entry.
 func (x *Instance) Export(name string, yield func(Entry)) error {

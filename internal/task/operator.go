@@ -165,6 +165,14 @@ func (r *resolved) hasEffects(t *topology.Task) bool {
 	return r.committer != nil || r.bolt != nil && t.Sink() && !t.Operator.System
 }
 
+// writesAtOnce reports whether such a change can show before the task's next snapshot is stored.
+func (r *resolved) writesAtOnce(t *topology.Task) bool {
+	if r.typed != nil {
+		return r.typed.WritesAtOnce()
+	}
+	return r.committer == nil && r.hasEffects(t)
+}
+
 // A plan may declare Tick and CloseIdle for the sink that a MutedBolt replaces.
 var (
 	_ bolt.Ticker      = operator.MutedBolt{}

@@ -12,7 +12,7 @@ import (
 // depends on has been appended when it arrives, and any sync that begins afterwards covers that. Therefore only the
 // tasks that face outside wait, and only for two kinds of event:
 //
-//	a message from upstream   in a task with a sink, which would write it
+//	a message from upstream   in a task with a sink, which would write it; a bolt.Committer only stages it
 //	a stored snapshot         in a task with a sink, which would commit; in a source, which would release its input;
 //	                          in the coordinator of a strategy, which would announce its decision
 //
@@ -34,7 +34,7 @@ type unsynced struct {
 
 // Receive takes a message that came for the task. A damaged, foreign or forged one is counted and dropped.
 func (c *Core) Receive(m channel.Message) {
-	if c.cfg.Sync != nil && m.Kind != channel.Control && c.op.hasEffects(c.cfg.Task) {
+	if c.cfg.Sync != nil && m.Kind != channel.Control && c.op.writesAtOnce(c.cfg.Task) {
 		c.syncs.waiting = append(c.syncs.waiting, unsynced{sync: c.nextSync(), message: m})
 		return
 	}
