@@ -37,6 +37,19 @@ func TestOnlyDeclaredVariablesCount(t *testing.T) {
 	}
 }
 
+// Release 0.4 recorded all variables.
+func TestUndeclaredVariableWithItsRecordedValueHasNotChanged(t *testing.T) {
+	t.Setenv("LABEL", "one")
+	t.Setenv("CATALOG_HOST", "one")
+	was := keeperOf("--env LABEL --env CATALOG_HOST").now
+	was.Settings = slices.DeleteFunc(was.Settings, func(s setting) bool { return !s.Variable })
+	t.Setenv("LABEL", "two")
+	addresses, others := was.changes(keeperOf("").now)
+	if len(addresses) != 0 || !slices.Equal(others, []string{"LABEL"}) {
+		t.Errorf("%v and %v have changed", addresses, others)
+	}
+}
+
 func TestOrderOfAttempts(t *testing.T) {
 	t.Setenv("LABEL", "old")
 	was := keeperOf("--brokers a:9092 --db-password one --env=LABEL in.csv").now.withoutSecrets()

@@ -37,6 +37,9 @@ func (r record) changes(now record) (addresses, others []string) {
 			continue
 		}
 		was, is := r.words(s.Name, s.Variable), now.words(s.Name, s.Variable)
+		if value, set := os.LookupEnv(s.Name); s.Variable && is == nil && set { // it is not declared any more
+			is = [][]byte{[]byte(s.Name + "=" + value)}
+		}
 		switch {
 		case slices.EqualFunc(was, is, bytes.Equal):
 		case s.address || addressName.MatchString(s.Name):

@@ -83,7 +83,7 @@ type overflow[N Number] struct{}
 
 func (overflow[N]) Error() string {
 	return fmt.Sprintf("overflow: the sum does not fit into %T: have the function of Sum return a wider type, "+
-		"or add values of decimal.Decimal with Fold", N(0))
+		"or add values of decimal.Decimal with Fold, and convert the stored sums with stream.Convert", N(0))
 }
 
 // A mean is the accumulator of Mean.

@@ -115,7 +115,7 @@ func (c *compiler) widen(in *channelIn, h heritage, n *node) heritage {
 	if h.keyless {
 		h.ended = fmt.Sprintf("step %q has more tasks than step %q, whose values have no key. "+
 			"Give it no more tasks than that, or let it read by key (Process with OnKeyed). "+
-			"If the order does not matter, call Rebalance before it", n.name, from.node.name)
+			"If the order does not matter, call Rebalance before step %[1]q", n.name, from.node.name)
 	}
 	return h
 }
