@@ -358,7 +358,8 @@ func TestChainErrors(t *testing.T) {
 				in = bolttest.MustTuple("word", c.line)
 			}
 			err := b.Execute(context.Background(), in, out)
-			if err == nil || !strings.Contains(failure.Reveal(err).Error(), c.says) || bolt.IsPermanent(err) != c.permanent {
+			if err == nil || !strings.Contains(failure.Reveal(err).Error(), c.says) ||
+				bolt.IsPermanent(err) != c.permanent {
 				t.Errorf("%v\npermanent: %v, want %q, %v", err, bolt.IsPermanent(err), c.says, c.permanent)
 			}
 			var named *bolt.TupleError

@@ -252,7 +252,12 @@ func TestFails(t *testing.T) {
 	var out, complaints bytes.Buffer
 	c.Stdout, c.Stderr = &out, &complaints
 	_ = c.Run() // the exit status is checked
-	for _, part := range []string{`buggy: `, `operator "length", task length.0 could not process tuple numbers.0>length.0#2 (values withheld; --skip length.0:2:`, "): two is one too many", "\nbuggy: nothing is lost"} {
+	for _, part := range []string{
+		`buggy: `,
+		`operator "length", task length.0 could not process tuple numbers.0>length.0#2 ` +
+			`(values withheld; --skip length.0:2:`,
+		"): two is one too many", "\nbuggy: nothing is lost",
+	} {
 		if !strings.Contains(complaints.String(), part) {
 			t.Errorf("%q is not in\n%s", part, complaints.String())
 		}

@@ -52,7 +52,9 @@ var secretName = regexp.MustCompile(`(?i)passw|passphrase|pwd$|secret|token|cred
 func (e *environment) checkSecrets() error {
 	for i, name := range e.names {
 		if secret(name, e.values[i]) {
-			return wrong("--env %s looks like a secret, and the cluster stores the environment and arguments of a topology unencrypted: put it into a file, and give that by --secret-file %[1]s=PATH, and --secret-env %[1]s behind --", name)
+			return wrong("--env %s looks like a secret, and the cluster stores the environment "+
+				"and arguments of a topology unencrypted: put it into a file, and give that by "+
+				"--secret-file %[1]s=PATH, and --secret-env %[1]s behind --", name)
 		}
 	}
 	return nil

@@ -60,7 +60,8 @@ func (l *line) ours(own *flag.FlagSet) *flag.FlagSet {
 	f.BoolVar(&l.keep, "keep", false, "leave the log on the server, and resume from the one that is there")
 	f.StringVar(&l.dir, "dir", "", "`directory` that keeps the log of the server in this process (default: a temporary one)")
 	f.StringVar(&l.strategy, "strategy", "", "recovery strategy by `name`: "+strategies()+" (default backtrack, unless the program chooses another)")
-	f.StringVar(&l.durability, "durability", "", "what the log survives, `power` (a power cut) or process (only crashes of processes) (default power; with --server, as that server is set up)")
+	f.StringVar(&l.durability, "durability", "", "what the log survives, `power` (a power cut) or "+
+		"process (only crashes of processes) (default power; with --server, as that server is set up)")
 	f.StringVar(&l.transport, "transport", "", "how tuples travel from task to task: `memory` (within this process) or nats (over the server, where others can watch them) (default memory)")
 	f.IntVar(&l.kills, "kill", 0,
 		"kill this `number` of random tasks, spread over the input; if its size is unknown, at the start")

@@ -21,8 +21,9 @@ type serviceFlags struct {
 func (s *serviceFlags) declare(f *flag.FlagSet) {
 	f.StringVar(&s.probes, "probes", "", "`address`, such as :9090, that answers /livez, /readyz and /metrics to anyone, without TLS; it shows no data")
 	f.BoolVar(&s.exitZero, "exit-zero-on-drain", false, "exit with 0, not 130, if the drain after Ctrl-C or SIGTERM is complete")
-	f.BoolVar(&s.keepProgram, "keep-program", false, "keep a copy of the program, its arguments and the variables that --env names "+
-		"in --dir; after a kill, a changed program first runs that copy to drain the log")
+	f.BoolVar(&s.keepProgram, "keep-program", false,
+		"keep a copy of the program, its arguments and the variables that --env names "+
+			"in --dir; after a kill, a changed program first runs that copy to drain the log")
 	f.DurationVar(&s.stayUp, "stay-up", 0, "after a failure, keep answering --http and --probes for this `duration`, "+
 		"not ready, and then exit (default: exit at once)")
 }

@@ -34,7 +34,8 @@ func (s *stateFlags) declare(f *flag.FlagSet) {
 		"write savepoints into this `directory` or s3://bucket/prefix while the job runs")
 	f.DurationVar(&s.saveEvery, "savepoint-every", time.Hour, "with --savepoint-dir, the interval")
 	f.IntVar(&s.saveKeep, "savepoint-keep", 0, "with --savepoint-dir, the `number` of files to keep (default: all)")
-	f.StringVar(&s.ifLost, "if-lost", "", "`what` to do if there is no log, but --savepoint-dir has backups: refuse, resume (from the newest) or empty; it has no effect with a log (default: refuse)")
+	f.StringVar(&s.ifLost, "if-lost", "", "`what` to do if there is no log, but --savepoint-dir has backups: "+
+		"refuse, resume (from the newest) or empty; it has no effect with a log (default: refuse)")
 	f.Func("if-lost-write-again", "let only this `SINK` repeat its output since the backup that --if-lost resume begins from; repeatable (default: all sinks)", func(name string) error {
 		if name == "" {
 			return errors.New("want the name of a sink")

@@ -58,7 +58,8 @@ func (s *story) eventTime(r *askback.Report) {
 				l.Step, l.Behind, l.Bound, l.Catch99, l.Catch999, l.CatchAll)
 		}
 		if l := o.Lateness; l != nil && l.Ahead > 0 {
-			s.line("time", "%s: %s too far ahead did not move event time", l.Step, numeral.Plural(int(l.Ahead), "value"))
+			s.line("time", "%s: %s too far ahead did not move event time",
+				l.Step, numeral.Plural(int(l.Ahead), "value"))
 		}
 	}
 }

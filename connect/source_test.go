@@ -207,7 +207,8 @@ func TestValuesWaitBehindOneTask(t *testing.T) {
 	b.add("late", 1, 2)
 	b.final = true
 	timed := stream.AssignTime(stream.From(top, "in", b.source()), "time", tick.time, 0)
-	stream.To(stream.KeyBy(timed, func(tick) int { return 0 }).Deduplicate("first", time.Hour).DropLate(), "out", out.sink(connect.SinkOptions{}))
+	stream.To(stream.KeyBy(timed, func(tick) int { return 0 }).Deduplicate("first", time.Hour).DropLate(),
+		"out", out.sink(connect.SinkOptions{}))
 	j := start(t, top)
 	j.until("the one partition is read", func(p *askback.Progress, _ int) bool { return p.Done == 2 })
 	b.do(func() { clear(b.broken) })

@@ -41,7 +41,8 @@ func jsonRefuses[T any](t *testing.T, record, want string) {
 			t.Errorf("%s as %T, plain %t: got %v, want %q", record, *new(T), plain, err, want)
 		}
 	}
-	if err := jsonDecoderOf[T](t).Decode(rules.NewContext(t.Context(), rules.Eighth), []byte(record), new(T)); err != nil {
+	eighth := rules.NewContext(t.Context(), rules.Eighth)
+	if err := jsonDecoderOf[T](t).Decode(eighth, []byte(record), new(T)); err != nil {
 		t.Errorf("%s in the log of release 0.4: %v", record, err)
 	}
 }

@@ -223,7 +223,8 @@ func TestThroughErrors(t *testing.T) {
 				s, out := opened(t, f), wordsOut()
 				err := s.Next(context.Background(), out)
 				var named *bolt.TupleError
-				if err == nil || !strings.Contains(failure.Reveal(err).Error(), c.says) || bolt.IsOutage(err) != (c.name == "outage") ||
+				if err == nil || !strings.Contains(failure.Reveal(err).Error(), c.says) ||
+					bolt.IsOutage(err) != (c.name == "outage") ||
 					errors.As(err, &named) == bolt.IsOutage(err) {
 					t.Errorf("%v, want %s", err, c.says)
 				}

@@ -133,7 +133,8 @@ func addProcess(name string, typ *operator.Type, inputs []input, has bool, start
 func (x site) process(takes []input) process.Spec {
 	n, nodes := x.node, x.chain.nodes
 	s := process.Spec{Trust: trustOf(n), Clocked: n.clocked, InTime: n.clocked || n.hasEventTime(), CloseIdle: n.closeIdle, HasPolicy: n.hasPolicy(),
-		Interleaves: x.chain.interleaves(), Overtaken: n.overtaken, First: nodes[slices.IndexFunc(nodes, func(n *node) bool { return n.keeps })] == n}
+		Interleaves: x.chain.interleaves(), Overtaken: n.overtaken,
+		First: nodes[slices.IndexFunc(nodes, func(n *node) bool { return n.keeps })] == n}
 	if n.clocked {
 		s.Tick = n.tick
 	}

@@ -55,7 +55,8 @@ func (c *compiler) route() {
 			in = in.and(c.cross(e, n))
 		}
 		if in.ended != "" && n.keepsLastOfKey() {
-			c.refuse(n, "it writes by key, and a key may end on a stale value, since order ends before it: %s", in.ended)
+			c.refuse(n, "it writes by key, and a key may end on a stale value, since order ends before it: %s",
+				in.ended)
 		}
 		for _, o := range n.outputs {
 			c.heritage[o] = n.bequeath(o, in)

@@ -142,7 +142,8 @@ func TestFoldThatNeverEmitsIsRefused(t *testing.T) {
 		if counts := c.with(byThree(stream.From(top, "in", c.from))).Count("count"); c.sink {
 			stream.To(counts, "out", nowhereCounts{})
 		}
-		if got := must.Get(top.Builder().Build()).Refusal(); strings.Contains(fmt.Sprint(got), `source "in" never ends`) != c.refused {
+		got := must.Get(top.Builder().Build()).Refusal()
+		if strings.Contains(fmt.Sprint(got), `source "in" never ends`) != c.refused {
 			t.Errorf("%s: %q", name, got)
 		}
 	}

@@ -53,7 +53,8 @@ func (c *compiler) checkLoaded(n *node) {
 	for _, before := range upstream([]port{{edges: n.ports[1].edges}}, (*node).isBaseTable) {
 		if before.isBaseTable() && !before.table.Inputs[0].Feed.Transactions {
 			c.refuse(n, "table %q of Latest cannot tell when it is loaded, so values would miss their rows: "+
-				"take Load, the table of a connector, or Transactions and From; or join by event time with stream.Enrich",
+				"take Load, the table of a connector, or Transactions and From; "+
+				"or join by event time with stream.Enrich",
 				before.name)
 		}
 	}

@@ -41,14 +41,17 @@ func AggregateLast[K, T, A, R any](k Keyed[K, T], name string, size, every int, 
 		next, entry := operator.ByAddress[Entry[K, R]](x.push(out)), new(Entry[K, R])
 		under := func(r rules.Rules) window.Last[T, A] {
 			agg := agg.under(r)
-			return window.Last[T, A]{Size: size, Every: every, Key: k.g.route, Add: agg.Add, Merge: agg.Merge, Emit: func(key []byte, acc *A) {
+			emit := func(key []byte, acc *A) {
 				if err := k.g.route.Decode(key, operator.RefTo(&entry.Key)); err != nil {
 					x.Fail(bolt.Permanent(err))
 					return
 				}
 				entry.Value = agg.Result(acc)
 				next(entry)
-			}}
+			}
+			return window.Last[T, A]{
+				Size: size, Every: every, Key: k.g.route, Add: agg.Add, Merge: agg.Merge, Emit: emit,
+			}
 		}
 		of := under(rules.Latest)
 		of.Under = under

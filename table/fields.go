@@ -29,7 +29,8 @@ func (a Aggregation[T, V]) Into(to *V) Field[T] {
 	if a.cells == nil {
 		return Field[T]{}
 	}
-	return Field[T]{field: field{reflect.ValueOf(to).Pointer(), reflect.TypeFor[V]().Size(), func(cells *[]relation.Cell) func() {
+	address, size := reflect.ValueOf(to).Pointer(), reflect.TypeFor[V]().Size()
+	return Field[T]{field: field{address, size, func(cells *[]relation.Cell) func() {
 		result := a.cells(cells)
 		return func() { *to = result() }
 	}}}

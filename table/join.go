@@ -205,7 +205,9 @@ func (j joined) enrich(name string, values untyped, pairs *operator.Type, pair f
 		j.tables[1].items(name+"-rows", j.sides[1].Key, func() relation.Itemizer { return j.sides[1].Itemizer(1) }),
 	}
 	s.Make = func(x operator.Host) *operator.Part {
-		return relation.Enrich{Name: name, Sides: j.sides, Pairs: pairs, Pair: pair, Tied: s.Tied, Loose: s.Loose}.Part(x)
+		return relation.Enrich{
+			Name: name, Sides: j.sides, Pairs: pairs, Pair: pair, Tied: s.Tied, Loose: s.Loose,
+		}.Part(x)
 	}
 	s.needs(j.has)
 	s.keeps(j.sides[1].Row)

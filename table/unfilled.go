@@ -44,7 +44,9 @@ func unfilled(left []reflect.StructField) string {
 // Go cannot tell which fields a function sets, so it is called with rows in which nothing is zero.
 func besideKey[T, R any](fields []reflect.StructField, key func(T) R) (text string) {
 	defer func() { _ = recover() }() // the function does not accept such rows, so nothing is known
-	fields = slices.DeleteFunc(slices.Clone(fields), func(f reflect.StructField) bool { return looksLikeKey(f, fields) })
+	fields = slices.DeleteFunc(slices.Clone(fields), func(f reflect.StructField) bool {
+		return looksLikeKey(f, fields)
+	})
 	for _, n := range []int64{1, 97, 1_234_567_891_234_567, -1_234_567_891_234_567} {
 		if len(fields) == 0 {
 			break
@@ -52,7 +54,9 @@ func besideKey[T, R any](fields []reflect.StructField, key func(T) R) (text stri
 		var row T
 		fillProbe(reflect.ValueOf(&row).Elem(), n, 0)
 		keyed := reflect.ValueOf(key(row))
-		fields = slices.DeleteFunc(fields, func(f reflect.StructField) bool { return !keyed.FieldByIndex(f.Index).IsZero() })
+		fields = slices.DeleteFunc(fields, func(f reflect.StructField) bool {
+			return !keyed.FieldByIndex(f.Index).IsZero()
+		})
 	}
 	if len(fields) == 0 {
 		return ""
@@ -80,7 +84,8 @@ var decimalType, timeType = reflect.TypeFor[decimal.Decimal](), reflect.TypeFor[
 
 func isMeasure(t reflect.Type) bool {
 	zero := reflect.Zero(t)
-	return t == decimalType || t == timeType || t.PkgPath() == "" && (zero.CanInt() || zero.CanUint() || zero.CanFloat())
+	return t == decimalType || t == timeType ||
+		t.PkgPath() == "" && (zero.CanInt() || zero.CanUint() || zero.CanFloat())
 }
 
 // maxProbeDepth ends the descent into a recursive type.

@@ -109,7 +109,10 @@ func (d *devCluster) run(ctx context.Context) (err error) {
 		return err
 	}
 	connection := natscluster.Connection{Servers: server.URL()}
-	n, err := nimbus.New(nimbus.Config{Connection: connection, Name: "dev", Detection: d.detection, Durability: natslog.Power, Log: log.Named("nimbus")})
+	n, err := nimbus.New(nimbus.Config{
+		Connection: connection, Name: "dev", Detection: d.detection, Durability: natslog.Power,
+		Log: log.Named("nimbus"),
+	})
 	if err != nil {
 		return err
 	}
@@ -128,7 +131,9 @@ func (d *devCluster) run(ctx context.Context) (err error) {
 }
 
 // page serves the page of the cluster until close is called. If the usual port is taken it takes another one.
-func (d *devCluster) page(n *nimbus.Nimbus, s *supervisor.Supervisor, c natscluster.Connection) (url string, close func(), err error) {
+func (d *devCluster) page(
+	n *nimbus.Nimbus, s *supervisor.Supervisor, c natscluster.Connection,
+) (url string, close func(), err error) {
 	if d.http == "" {
 		return "", func() {}, nil
 	}

@@ -79,7 +79,8 @@ func (i *inserts) url() string {
 // fallsBack reports whether the answer to a request shows an old server, which has inserted nothing.
 func (i *inserts) fallsBack(address string, h http.Header, text []byte) bool {
 	const unknownSetting = 115
-	if address == i.urls[1] || codeOf(h, text) != unknownSetting || !bytes.Contains(text, []byte("deduplicate_insert")) {
+	if address == i.urls[1] || codeOf(h, text) != unknownSetting ||
+		!bytes.Contains(text, []byte("deduplicate_insert")) {
 		return false
 	}
 	i.oldUntil.Store(time.Now().Add(time.Minute).UnixNano())
@@ -107,7 +108,8 @@ var (
 // blamesRow reports whether ClickHouse, which answers most errors with status 500, has refused a row.
 func blamesRow(h http.Header, text []byte) bool {
 	code := codeOf(h, text)
-	namesRow := bytes.Contains(text, []byte("(at row ")) || bytes.Contains(text, []byte("(while read the value of key "))
+	namesRow := bytes.Contains(text, []byte("(at row ")) ||
+		bytes.Contains(text, []byte("(while read the value of key "))
 	return slices.Contains(rowCodes, code) || code != 0 && namesRow && !slices.Contains(passingCodes, code)
 }
 

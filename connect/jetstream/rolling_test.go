@@ -87,7 +87,9 @@ func TestSpanIsStoredBeforeOutput(t *testing.T) {
 			first := open()
 			g.others(5)
 			for err := error(nil); !errors.Is(err, position.ErrAnchor); time.Sleep(time.Millisecond) {
-				err = first.Next(g.Context(), func(m Message) { g.Fatalf("message %d leaves before the anchor", m.Seq) })
+				err = first.Next(g.Context(), func(m Message) {
+					g.Fatalf("message %d leaves before the anchor", m.Seq)
+				})
 			}
 			restored := open()
 			check(g, restored.Seek(first.Position(nil)))

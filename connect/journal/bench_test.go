@@ -55,7 +55,8 @@ func BenchmarkWebhook(b *testing.B) {
 	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: senders}}
 	defer client.CloseIdleConnections()
 	send := func(n int64) bool {
-		answer, err := client.Post("http://"+addr, "application/json", strings.NewReader(fmt.Sprintf(`{"ID":"%0200d"}`, n)))
+		answer, err := client.Post("http://"+addr, "application/json",
+			strings.NewReader(fmt.Sprintf(`{"ID":"%0200d"}`, n)))
 		if err != nil {
 			return false
 		}

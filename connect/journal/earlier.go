@@ -44,7 +44,8 @@ func (r *receiver) checkUnread(ctx context.Context, info *jetstream.StreamInfo) 
 	case r.opened == nil || r.opened.found == 0 || info.Config.Metadata[localrun.ReadKey] == "":
 	case r.riskDuplicates || r.run != nil && r.run.Restored || !rules.FromContext(ctx).RefusesRisks():
 	default:
-		return bolt.Permanent(fmt.Errorf("journal %s has %d requests of an earlier job, which this one would emit again: "+
+		return bolt.Permanent(fmt.Errorf("journal %s has %d requests of an earlier job, "+
+			"which this one would emit again: "+
 			"resume that job's log or savepoint; or set another Stream to begin empty; or call RiskDuplicates",
 			r.opt.Stream, r.opened.found))
 	}

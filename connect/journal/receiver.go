@@ -40,7 +40,7 @@ type receiver struct {
 	name  string            // of the source
 	base  string            // of the journal's subjects, with its dot
 
-	stored gauge                                        // the last request that is known to be in the journal, and on the disk
+	stored gauge                                        // the last request known to be in the journal and on the disk
 	sync   func(ctx context.Context, upTo uint64) error // nil: the server syncs each message, or no sync is wanted
 
 	unlisted unlisted

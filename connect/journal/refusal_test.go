@@ -161,7 +161,8 @@ func TestHealthChecks(t *testing.T) {
 	h.counts("unavailable", 1)
 	becomes := func(status int) {
 		t.Helper()
-		for end := time.Now().Add(time.Minute); ask(t, "GET", url+"/healthz") != status; time.Sleep(5 * time.Millisecond) {
+		end := time.Now().Add(time.Minute)
+		for ; ask(t, "GET", url+"/healthz") != status; time.Sleep(5 * time.Millisecond) {
 			if time.Now().After(end) {
 				t.Fatalf("the check never gets %d", status)
 			}

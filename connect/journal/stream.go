@@ -25,7 +25,9 @@ const (
 func subjects(stream string) string { return "journal." + stream + ".>" }
 
 // openStream makes the stream, or checks it and sets the limits that are given. Opt has the defaults too.
-func openStream(ctx context.Context, js jetstream.JetStream, opt, given *Options, lent bool) (*jetstream.StreamInfo, error) {
+func openStream(
+	ctx context.Context, js jetstream.JetStream, opt, given *Options, lent bool,
+) (*jetstream.StreamInfo, error) {
 	s, err := js.Stream(ctx, opt.Stream)
 	if errors.Is(err, jetstream.ErrStreamNotFound) && !lent {
 		err = natscheck.Create(ctx, func() (err error) {

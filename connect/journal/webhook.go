@@ -63,8 +63,9 @@ type Delivery struct {
 //	hooks := stream.From(t, "hooks", journal.Webhook("127.0.0.1:8080", format.JSON[Event]()))
 //
 // It stores each request in a journal, on the disk, before it answers 200. A local run keeps that journal
-// in its directory, and is refused without one. A cluster keeps it on its servers. A body is one value, JSON lines or an array, and may be
-// compressed with gzip. Each element of an array is a value, unless T is a slice or an array.
+// in its directory, and is refused without one. A cluster keeps it on its servers. A body is one value,
+// JSON lines or an array, and may be compressed with gzip. Each element of an array is a value, unless T is a slice
+// or an array.
 //
 // A value that f cannot decode fails the topology, unless the source declares Drop or
 // DeadLetters[[]byte]. The source has one task. The manual is docs/connect/http.md.

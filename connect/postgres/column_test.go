@@ -55,7 +55,8 @@ func TestValues(t *testing.T) {
 		writes(t, w, []string(nil), "text[]", "NULL")
 		writes(t, w, [][]*int{{&one, nil}, {nil, &one}}, "int[]", "{{1,NULL},{NULL,1}}")
 		writes(t, w, []time.Time{night}, "date[]", "{2026-07-01}")
-		writes(t, w, []time.Duration{-time.Millisecond, math.MaxInt64 / 1000 * 1000}, "interval[]", "{-00:00:00.001,2562047:47:16.854775}")
+		writes(t, w, []time.Duration{-time.Millisecond, math.MaxInt64 / 1000 * 1000},
+			"interval[]", "{-00:00:00.001,2562047:47:16.854775}")
 		writes(t, w, []map[string]int{{"a": 1}}, "jsonb[]", `{"{\"a\": 1}"}`)
 		writes(t, w, time.Second, "bigint", "1000000000")
 		writes(t, w, night, "timestamp", "2026-07-01 00:30:00")

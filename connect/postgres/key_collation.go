@@ -37,7 +37,8 @@ func (s *core) checkCollation() error {
 		text, _ := s.row[i].(string)
 		if strings.ContainsFunc(text, hasOtherSpellings) {
 			return bolt.Permanent(failure.Setting.Errorf("postgres: table %s: the collation of column %q may take two "+
-				"keys for one that go to different tasks, so a row could end on a stale value: give the sink one task, "+
+				"keys for one that go to different tasks, so a row could end on a stale value: "+
+				"give the sink one task, "+
 				"or use stream.ToKeyed with a key that is the same for all spellings", s.Table, s.Columns[i].Name))
 		}
 	}

@@ -52,6 +52,7 @@ func (in *input) checkVersion(ctx context.Context, o *listing.Object, read map[s
 	}
 	doubt := fmt.Errorf("%s was read, and has been written again with the same size: its ETag does not tell "+
 		"whether the content is new, as under SSE-KMS or after a multipart upload", in.bucket.Address(o.Key))
-	const remedy = "if it is the same, leave it out with Exclude; to read each such version whole, declare RereadChanged"
+	const remedy = "if it is the same, leave it out with Exclude; " +
+		"to read each such version whole, declare RereadChanged"
 	return bolt.Permanent(failure.WithRemedy(doubt, remedy))
 }

@@ -60,12 +60,14 @@ func TestBareValuesOfTwoUnits(t *testing.T) {
 	refusesUnits[int64](t, true, `"long"`, long(1), millis, `"long"`, micros)
 	refusesUnits[int64](t, true, "", long(1), `{"type":"int","logicalType":"time-millis"}`, logical("time-micros"))
 	refusesUnits[*int64](t, true, "", long(1)+long(1), `["null",`+millis+`]`, `["null",`+micros+`]`)
-	refusesUnits[[]int64](t, true, "", long(1)+long(1)+long(0), `{"type":"array","items":`+millis+`}`, `{"type":"array","items":`+micros+`}`)
+	refusesUnits[[]int64](t, true, "", long(1)+long(1)+long(0),
+		`{"type":"array","items":`+millis+`}`, `{"type":"array","items":`+micros+`}`)
 	refusesUnits[any](t, true, "", long(1), debezium("Timestamp"), debezium("MicroTimestamp"))
 	refusesUnits[[]byte](t, true, "", text("a"), decimal(9, 2), decimal(9, 4))
 	refusesUnits[[]byte](t, true, `"bytes"`, text("a"), decimal(9, 2), decimal(9, 4))
 
-	refusesUnits[int64](t, false, "", long(1), `"long"`, millis, debezium("Timestamp"), logical("local-timestamp-millis"))
+	refusesUnits[int64](t, false, "", long(1), `"long"`, millis,
+		debezium("Timestamp"), logical("local-timestamp-millis"))
 	refusesUnits[[]byte](t, false, "", text("a"), decimal(9, 2), decimal(12, 2))
 	refusesUnits[float64](t, false, "", text("a"), decimal(9, 2), decimal(9, 4))
 	refusesUnits[time.Time](t, false, "", long(1), millis, micros)

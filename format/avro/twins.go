@@ -59,7 +59,8 @@ func (w *twins) check(ctx context.Context, taken *node, out []byte, v reflect.Va
 		_, err := o.write(quiet, out, v, depth)
 		if err == nil {
 			return row.Refuse(ctx, fmt.Errorf("%w of %v, %v and %v: "+
-				"to choose its branch, use a struct with a pointer for each", errTwins, w.union.branches, taken, o.node))
+				"to choose its branch, use a struct with a pointer for each",
+				errTwins, w.union.branches, taken, o.node))
 		}
 	}
 	return nil

@@ -100,7 +100,8 @@ func (d *decoder) checkDates() (err error) {
 		switch {
 		case !n.doubtful || d.assumesCalendar || err != nil:
 		case n.calendar == julianInAZone:
-			err = n.errorf("the time is before 1900, and Spark has written it in its legacy way, by a zone that is not " +
+			err = n.errorf("the time is before 1900, and Spark has written it in its legacy way, " +
+				"by a zone that is not " +
 				"known: write the file again with the rebase mode CORRECTED, " +
 				"or give parquet.AssumeCalendar() if Spark ran in UTC")
 		default:

@@ -229,7 +229,8 @@ func parseTag(text string) (t tag, err error) {
 			continue
 		}
 		if !validOption.MatchString(option) || t.option != "" {
-			return t, fmt.Errorf("its tag has the option %q: give optional, omitzero, and at most one of date, uuid, decimal(PRECISION,SCALE), "+
+			return t, fmt.Errorf("its tag has the option %q: give optional, omitzero, "+
+				"and at most one of date, uuid, decimal(PRECISION,SCALE), "+
 				"timestamp-UNIT and duration-UNIT, where UNIT is millis, micros or nanos", option)
 		}
 		kind, unit, _ := strings.Cut(option, "-")

@@ -138,7 +138,8 @@ func sumPurchases(in purchases, out string) {
 }
 
 func deduplicate(in purchases, out string) {
-	toParts(stream.KeyBy(timed(in), func(p purchase) string { return p.ID }).Deduplicate("once", 24*time.Hour).DropLate(), out)
+	toParts(stream.KeyBy(timed(in), func(p purchase) string { return p.ID }).
+		Deduplicate("once", 24*time.Hour).DropLate(), out)
 }
 
 func plainSums(emit func(any)) (func(purchase), func()) {

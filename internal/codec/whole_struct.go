@@ -62,7 +62,8 @@ func (k *keeper) fields(t reflect.Type, path string) (fields []member) {
 // holdsData reports whether a field is more than padding, a lock, a channel or a function.
 func holdsData(f reflect.StructField) bool {
 	t := pointee(f.Type)
-	return f.Name != "_" && t.Size() > 0 && t.PkgPath() != "sync" && t.Kind() != reflect.Chan && t.Kind() != reflect.Func
+	return f.Name != "_" && t.Size() > 0 && t.PkgPath() != "sync" &&
+		t.Kind() != reflect.Chan && t.Kind() != reflect.Func
 }
 
 // inline returns the fields of an embedded struct; nil if it is a field like any other.

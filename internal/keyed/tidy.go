@@ -19,7 +19,8 @@ func (m *Map) lastPage() uint32 {
 	if n > 0 {
 		seqs := m.pages[m.order[n-1]].seqs
 		room = cap(seqs)
-		full = len(seqs) == pageSize || m.use.stable && len(seqs) == room && room > 0 // to grow a page moves its entries
+		// To grow a page moves its entries.
+		full = len(seqs) == pageSize || m.use.stable && len(seqs) == room && room > 0
 	}
 	if full {
 		m.order = append(m.order, m.newPage())

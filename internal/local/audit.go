@@ -26,7 +26,8 @@ func (r *run) auditAtStart(ctx context.Context) error {
 		r.onNotice(slog.LevelWarn, "log", natslog.Shortened)
 	}
 	if errors.Is(err, natslog.ErrShortened) {
-		r.audited = err.Error() + " (give it \"sync_interval: always\"; --durability process goes on from what is left, " +
+		r.audited = err.Error() + " (give it \"sync_interval: always\"; " +
+			"--durability process goes on from what is left, " +
 			"and may repeat output)"
 		return nil
 	}

@@ -89,7 +89,9 @@ func Configured[O ~func(P), C any, P interface {
 }](options []O) *Config {
 	p := P(new(C))
 	c := p.Local().(*Config)
-	*c = Config{Prefix: "askback", Transport: inMemory, StopTimeout: 10 * time.Second, Log: slog.New(slog.DiscardHandler)}
+	*c = Config{
+		Prefix: "askback", Transport: inMemory, StopTimeout: 10 * time.Second, Log: slog.New(slog.DiscardHandler),
+	}
 	for _, o := range options {
 		if o != nil {
 			o(p)

@@ -13,7 +13,8 @@ import (
 )
 
 // A run syncs the store of its own server before anything is acknowledged outside. It can neither sync a user's server
-// nor ask whether that syncs each write. Unless the user says so, it purges the log and releases input as if it did not.
+// nor ask whether that syncs each write. Unless the user says so, it purges the log and releases input as if it
+// did not.
 
 // syncInterval is how often the embedded server syncs its store unasked. It bounds what the log keeps for the case of
 // a power cut.

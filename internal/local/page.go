@@ -99,7 +99,8 @@ func (h *Handle) LocalSavepoint(name string) (savepoint.Blocks, error) {
 // describe returns the run as a topology with one worker, this process.
 func (r *run) describe() *cluster.Description {
 	d := &cluster.Description{Record: cluster.Record{
-		Spec: *worker.SpecOf(r.plan, r.strategy), Status: cluster.Active, Submitted: r.began, Since: r.began, Workers: 1, Durability: r.opt.durability(),
+		Spec: *worker.SpecOf(r.plan, r.strategy), Status: cluster.Active, Submitted: r.began, Since: r.began,
+		Workers: 1, Durability: r.opt.durability(),
 	}, Build: build.Current()}
 	b := &cluster.Heartbeat{PID: os.Getpid(), Started: r.began, Build: build.Current(), Tasks: r.reported()}
 	w := cluster.WorkerStatus{State: "running", LastHeartbeat: time.Now(), Heartbeat: b}

@@ -207,10 +207,11 @@ func (r *run) open(ctx context.Context) (err error) {
 	dial.OnEvent = r.onEvent
 	if r.opt.Server == "" {
 		r.server, err = embed.Start(embed.Options{
-			Dir: r.opt.Dir, SyncOnRequest: r.opt.syncsOnRequest(), SyncInterval: syncInterval, MaxPayload: r.opt.MaxPayload,
-			OnStore:   r.onStore,
-			KeepStamp: r.strategy.Log != nil, // see stamp
-			Inventory: inventory.New(inventory.Options{Accept: r.onDamage}),
+			Dir: r.opt.Dir, SyncOnRequest: r.opt.syncsOnRequest(), SyncInterval: syncInterval,
+			MaxPayload: r.opt.MaxPayload,
+			OnStore:    r.onStore,
+			KeepStamp:  r.strategy.Log != nil, // see stamp
+			Inventory:  inventory.New(inventory.Options{Accept: r.onDamage}),
 		})
 		if err != nil {
 			return err

@@ -197,7 +197,8 @@ func TestSavepointsOnSchedule(t *testing.T) {
 			close(enough)
 		}
 	})
-	end := during(t, func(inject.Run) { <-enough }, askback.WithSavepointEvery(dir, 5*time.Millisecond, 2), count, store)
+	end := during(t, func(inject.Run) { <-enough },
+		askback.WithSavepointEvery(dir, 5*time.Millisecond, 2), count, store)
 	files, _ := filepath.Glob(filepath.Join(dir, "*"))
 	if len(files) != 2 {
 		t.Fatal(files)

@@ -53,7 +53,8 @@ func TestScrubMessage(t *testing.T) {
 	sample := new(apipb.Api)
 	must.Do(t, proto.Unmarshal(append(must.Get(proto.Marshal(whole)), unknownField...), sample))
 	scrub(reflect.ValueOf(&sample).Elem(), func() bool { return sample.Methods[0].Name == "key" })
-	if text := string(must.Get(proto.Marshal(sample))); strings.Contains(text, "secret") || !strings.Contains(text, "key") {
+	text := string(must.Get(proto.Marshal(sample)))
+	if strings.Contains(text, "secret") || !strings.Contains(text, "key") {
 		t.Errorf("the sample is %q", text)
 	}
 	again := new(apipb.Api)

@@ -31,7 +31,8 @@ const (
 	Rescaled  Action = "rescaled"
 	Converted Action = "converted"
 	Refused   Action = "refused"
-	Warning   Action = "warning" // the state moves; the detail tells what a removed step has missed, or a rollback needs
+	// With Warning the state moves. The detail tells what a removed step has missed, or a rollback needs.
+	Warning Action = "warning"
 )
 
 // Changes are the plan of changes from some state to a program.

@@ -28,7 +28,8 @@ func TestNewSourceAfterTheEndOfInput(t *testing.T) {
 	steps := func(reads ...string) []Step {
 		return []Step{
 			source("history"),
-			{Name: "join", Tasks: 1, Settings: meaning.Step{Kind: meaning.Join}, Position: Position{3, []string{"map"}}},
+			{Name: "join", Tasks: 1, Settings: meaning.Step{Kind: meaning.Join},
+				Position: Position{3, []string{"map"}}},
 			{Name: "map", Tasks: 1, Position: Position{2, reads}},
 			source("other"),
 		}

@@ -59,7 +59,9 @@ func columnsOf(t reflect.Type) (all []column, err error) {
 			case units[word] != 0, name == "Decimal" && noScale == nil:
 				c.declared = &Schema{Type: "declared", Name: "io.debezium." + name, Parameters: map[string]string{"scale": scale}}
 			default:
-				return nil, fmt.Errorf("debezium: the tag of field %s has the word %q: choose from optional, omitzero, default, short, String, Bytes, Decimal=SCALE, %s", f.Name, word, unitNames)
+				return nil, fmt.Errorf("debezium: the tag of field %s has the word %q: "+
+					"choose from optional, omitzero, default, short, String, Bytes, Decimal=SCALE, %s",
+					f.Name, word, unitNames)
 			}
 		}
 		all = append(all, c)

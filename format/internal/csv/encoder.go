@@ -160,7 +160,8 @@ func (e *Encoder) appendCells(dst []byte, quoteAll bool) (_ []byte, doubtful boo
 		}
 		ok, likeNil := true, len(e.text) == 0 && f.quotesCount() && e.null == ""
 		unclear := e.exact && !f.kind.typed() && (e.mayBeNull(f, e.text) || e.maybeSingleQuoted(e.text))
-		if dst, ok = e.appendCell(dst, e.text, quoteAll || likeNil || unclear || isTotal(e.text)); !ok || unclear && e.bare {
+		dst, ok = e.appendCell(dst, e.text, quoteAll || likeNil || unclear || isTotal(e.text))
+		if !ok || unclear && e.bare {
 			return dst, false, fmt.Errorf("field %s: %s is empty, is the word for NULL, or has a separator or a line break%s", f.path, show(e.text), needsQuotes)
 		} else if likeNil && e.bare {
 			return dst, false, fmt.Errorf("field %s is empty, and would be read as nil: give format.Null a word for that", f.path)

@@ -15,7 +15,8 @@ import (
 // keys are those of a new cluster.
 type keys struct {
 	operator, system, account, users pair
-	workers, signing                 [cluster.Accounts]pair // of the accounts of workers, and the keys by which nimbus makes these
+	// The keys of the accounts of workers, and those by which nimbus makes these.
+	workers, signing [cluster.Accounts]pair
 }
 
 // A pair is a key with its public form.

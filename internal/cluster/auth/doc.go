@@ -18,7 +18,8 @@
 //
 //	who         account   made by          may publish                                  may listen to
 //	worker      workers   nimbus's key     tuples from its tasks, their log, its heartbeat   tuples to its tasks, its orders
-//	supervisor  users     users' key       its heartbeat, orders to its workers, events      its requests, heartbeats of its workers
+//	supervisor  users     users' key       its heartbeat, orders to its workers, events      its requests, heartbeats
+//	                                                                                         of its workers
 //	nimbus      cluster   cluster's key    the bucket, JetStream's API, events          requests, heartbeats
 //	view        users     users' key       requests that look                           –
 //	operate     users     users' key       requests that change, artefacts              tuples (tap)

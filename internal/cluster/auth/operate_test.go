@@ -58,7 +58,9 @@ func checkNoRedirect(t *testing.T, y *yard) {
 		{Subject: "$JS.API.STREAM.MSG.GET." + artefacts, Data: []byte(`{"last_by_subj":"` + chunk + `"}`)},
 		{Subject: "$JS.API.STREAM.INFO." + artefacts},
 	}
-	for who, write := range map[string]string{"operate": chunk, "admin": chunk, "supervisor-host-1": p.Event("cluster")} {
+	for who, write := range map[string]string{
+		"operate": chunk, "admin": chunk, "supervisor-host-1": p.Event("cluster"),
+	} {
 		c := y.as(t, who)
 		for _, question := range append(reads, nats.Msg{Subject: write, Data: []byte("{}")}) {
 			for question.Reply = range maps.Values(targets) {

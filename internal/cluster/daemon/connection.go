@@ -46,7 +46,9 @@ func (h *common) resolve(c *natscluster.Connection, logs io.Writer) (log *zap.Lo
 }
 
 // issuer reads the key that signs workers' permissions; nil in an open cluster.
-func issuer(log *zap.Logger, c *natscluster.Connection, path string, t artefact.Trust) (*reread.File[*auth.Issuer], error) {
+func issuer(
+	log *zap.Logger, c *natscluster.Connection, path string, t artefact.Trust,
+) (*reread.File[*auth.Issuer], error) {
 	if path == "" {
 		if c.Creds != "" {
 			return nil, errors.New(`--creds without --issuer: name the file issuer.json that "askback auth init" has made, by which workers get their permissions`)

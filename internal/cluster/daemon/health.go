@@ -24,7 +24,11 @@ type common struct {
 
 // addReports adds the settings of how the program tells of itself.
 func (h *common) addReports(t *settings.Table) {
-	t.Add(&h.Listen, settings.Setting{Name: "http", Unit: "address, such as 127.0.0.1:8080", About: "where /metrics, /readyz, /livez and /healthz are answered, and by a nimbus without --creds the page for browsers, at a URL with a key that is logged (or set by ASKBACK_UI_KEY); outside loopback it needs --http-cert and --http-key", Otherwise: "nowhere"})
+	t.Add(&h.Listen, settings.Setting{Name: "http", Unit: "address, such as 127.0.0.1:8080",
+		About: "where /metrics, /readyz, /livez and /healthz are answered, and by a nimbus without --creds " +
+			"the page for browsers, at a URL with a key that is logged (or set by ASKBACK_UI_KEY); " +
+			"outside loopback it needs --http-cert and --http-key",
+		Otherwise: "nowhere"})
 	t.Add(&h.Cert, settings.Setting{Name: "http-cert", Unit: "file", About: "the certificate of --http for TLS, in PEM; a renewed one counts at once"})
 	t.Add(&h.Key, settings.Setting{Name: "http-key", Unit: "file", About: "the key of --http-cert, in PEM"})
 	t.Add(&h.Probes, settings.Setting{Name: "probes", Unit: "address, such as :9090", About: AboutProbes, Otherwise: "nowhere"})

@@ -39,7 +39,9 @@ func newNimbus() *nimbusProgram {
 	t.Add(&n.LoginFor, settings.Setting{Name: "login-for", About: "how long a worker's permissions hold before it must renew them"})
 	t.Add(&n.KeepPrograms, settings.Setting{Name: "keep-programs", About: "how long a program without a topology stays in the object store"})
 	t.Add(&n.Replicas, settings.Setting{Name: "replicas", About: "the number of NATS servers that keep each record", Otherwise: "3 where there are as many, else 1"})
-	t.Add((*string)(&n.Durability), settings.Setting{Name: "durability", Unit: "process or power", About: "the promise of the NATS servers' settings: acknowledged writes survive crashes of processes, or (sync_interval: always) a power cut too",
+	t.Add((*string)(&n.Durability), settings.Setting{Name: "durability", Unit: "process or power",
+		About: "the promise of the NATS servers' settings: acknowledged writes survive " +
+			"crashes of processes, or (sync_interval: always) a power cut too",
 		Otherwise: "power for the servers that \"askback auth init\" has configured, process without --issuer"})
 	t.Add(&n.SyncInterval, settings.Setting{Name: "sync-interval", About: "the sync_interval of the NATS servers: a log keeps what is younger than three of them",
 		Otherwise: "that of the servers' configurations that \"askback auth init\" made with --issuer, else 2m, which is NATS's own"})

@@ -120,7 +120,8 @@ func (t *term) makeJournal(ctx context.Context, record *cluster.Record, q *clust
 	c.Subjects = []string{a.Subjects + ".>"}
 	if i < 0 {
 		err = natscheck.Create(ctx, func() error { _, err := t.js.CreateStream(ctx, c); return err })
-	} else if idle || reader != submitted || c.MaxBytes != was.MaxBytes || c.MaxAge != was.MaxAge || c.Duplicates != was.Duplicates || c.Replicas != was.Replicas {
+	} else if idle || reader != submitted || c.MaxBytes != was.MaxBytes || c.MaxAge != was.MaxAge ||
+		c.Duplicates != was.Duplicates || c.Replicas != was.Replicas {
 		_, err = t.js.UpdateStream(ctx, c)
 	}
 	if natscluster.NoRoom(err) {

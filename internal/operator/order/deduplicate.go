@@ -158,7 +158,8 @@ func (f *deduplicating) decide(at int64, v operator.Ref) {
 	f.next(v)
 }
 
-// isDuplicate reports whether the step remembers a value of the same key that is near in time. It leaves the key in buf.
+// isDuplicate reports whether the step remembers a value of the same key that is near in time.
+// It leaves the key in buf.
 func (f *deduplicating) isDuplicate(at int64, v operator.Ref) bool {
 	f.buf = binary.BigEndian.AppendUint64(f.key.Append(f.buf[:0], v), 0)
 	d := f.passed.After

@@ -78,7 +78,8 @@ func (s *enriching) takeTurns() {
 }
 
 var errLaterRound = errors.New("values would meet a later state of their table than that of their commit, since the " +
-	"table had a bad row then, or the job was changed without a drain: to accept that, resume with AcceptLoss on the source")
+	"table had a bad row then, or the job was changed without a drain: " +
+	"to accept that, resume with AcceptLoss on the source")
 
 // lastStampOf returns the last stamp that the round of a turn can have. The first round of a
 // generation is stamped a microsecond after its turn.

@@ -14,8 +14,9 @@ import (
 func Combine(x operator.Host, s Spec, form combine.Partial, idle bool, next func(operator.Ref)) *operator.Part {
 	f := newTask(x, s)
 	merge := func(into, from operator.Ref) { f.Merge(into, from) }
-	c := &sliceCombiner{Table: combine.New(s.States, s.States, 0, merge, form, next), f: f, timed: s.Size != timeline.End,
-		now: timeline.Min, next: timeline.Min, oldest: timeline.Min, sampler: x.Sampler()}
+	c := &sliceCombiner{Table: combine.New(s.States, s.States, 0, merge, form, next), f: f,
+		timed: s.Size != timeline.End,
+		now:   timeline.Min, next: timeline.Min, oldest: timeline.Min, sampler: x.Sampler()}
 	f.adder = c
 	p := c.Part(x)
 	prepare := p.Prepare

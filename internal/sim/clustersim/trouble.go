@@ -60,5 +60,7 @@ func (o *oracle) overtakes(wk *worker, l *taskLog) {
 
 // inspect asks about the state of a topology.
 func (u *user) inspect(name string) {
-	u.do("inspect", name, func(t *term, ctx context.Context, answer reply) { answer(nil, t.loop.Inspect(ctx, name, "")) })
+	u.do("inspect", name, func(t *term, ctx context.Context, answer reply) {
+		answer(nil, t.loop.Inspect(ctx, name, ""))
+	})
 }

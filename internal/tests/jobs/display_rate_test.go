@@ -147,7 +147,8 @@ func TestPageShowsRecordsRead(t *testing.T) {
 	awaitMetric(t, health, records, 22*87) // two intervals of the history
 
 	rateIn := func(path, pattern string) int {
-		found := regexp.MustCompile(pattern + `(\d+)/s`).FindStringSubmatch(get(t, server.URL+"/"+health.PageKey()+path))
+		found := regexp.MustCompile(pattern + `(\d+)/s`).
+			FindStringSubmatch(get(t, server.URL+"/"+health.PageKey()+path))
 		if found == nil {
 			return 0
 		}

@@ -105,7 +105,8 @@ func shop(t *testing.T, dir string) *stream.Topology {
 	into(dir, "join", stream.Join(onlyA, stream.KeyBy(timed, func(lookSale) string { return "b" }), stream.Between(0, time.Minute)).DropLate().Inner("join").Parallel(2))
 	into(dir, "sort", onlyA.Sort("sort").DropLate())
 	into(dir, "over", stream.AggregateOver(stream.KeyBy(prompt, name), "over", time.Hour, sum).DropLate().Parallel(2))
-	into(dir, "once", stream.KeyBy(prompt, func(s lookSale) int { return s.Sum }).Deduplicate("once", time.Hour).DropLate())
+	into(dir, "once",
+		stream.KeyBy(prompt, func(s lookSale) int { return s.Sum }).Deduplicate("once", time.Hour).DropLate())
 	into(dir, "clerk", stream.Process("clerk", func() *clerk { return new(clerk) }, stream.OnKeyed(stream.KeyBy(prompt, name), (*clerk).on)).Parallel(2))
 	return st
 }

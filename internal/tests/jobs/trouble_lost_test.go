@@ -78,7 +78,8 @@ func TestLostDirectoryWithDamagedBackup(t *testing.T) {
 	b.lose()
 	files := b.files()
 	must.Do(t, os.Truncate(files[1], must.Get(os.Stat(files[1])).Size()-1))
-	b.refuses(b.start(2, 8, askback.LostResume), "damaged", "the backup before it is "+files[0], "--from FILE and --if-lost empty")
+	b.refuses(b.start(2, 8, askback.LostResume), "damaged",
+		"the backup before it is "+files[0], "--from FILE and --if-lost empty")
 	must.Do(t, b.start(2, 8, askback.LostEmpty, askback.WithSavepoint(files[0])))
 	if last := b.lines[len(b.lines)-1]; last != "s7 2" {
 		t.Errorf("the output ends with %q", last)

@@ -98,7 +98,8 @@ func TestFailedCallOfAProcessLeavesNoTrace(t *testing.T) {
 	all, none := func(int64) bool { return true }, func(int64) bool { return false }
 	bad, good := func(n int64) bool { return n%3 == 1 }, func(n int64) bool { return n%3 != 1 }
 	drop := func(s stream.Stream[string]) { s.Drop() }
-	if got, want := runBusy(streamtest.New(t), all, bad, drop), runBusy(streamtest.New(t), good, none, drop); got != want {
+	got, want := runBusy(streamtest.New(t), all, bad, drop), runBusy(streamtest.New(t), good, none, drop)
+	if got != want {
 		t.Errorf("Drop:\ngot  %s\nwant %s", got, want)
 	}
 	calls := 0
@@ -107,7 +108,7 @@ func TestFailedCallOfAProcessLeavesNoTrace(t *testing.T) {
 		return calls%3 != 0
 	}
 	retry := func(s stream.Stream[string]) { s.Retry(2, 0) }
-	got, want := runBusy(streamtest.New(t), all, flaky, retry), runBusy(streamtest.New(t), all, none, retry)
+	got, want = runBusy(streamtest.New(t), all, flaky, retry), runBusy(streamtest.New(t), all, none, retry)
 	if got != want {
 		t.Errorf("Retry:\ngot  %s\nwant %s", got, want)
 	}
@@ -161,7 +162,9 @@ func TestFailedCallOfABoltLeavesNoTrace(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			b, got := topology.New("sums"), bolt.NewCollector()
-			b.Spout("numbers", spout.Generate(5, func(i int64, out spout.Emitter) error { return out.Emit(i) })).Fields("n")
+			b.Spout("numbers", spout.Generate(5, func(i int64, out spout.Emitter) error {
+				return out.Emit(i)
+			})).Fields("n")
 			b.Bolt("add", adder).Global("numbers").Fields("sum").Retry(2, time.Millisecond).Drop()
 			b.Bolt("out", got.New).Global("add")
 			must.Get(askback.Run(t.Context(), b))

@@ -95,7 +95,8 @@ func TestShiftedRowIsRefused(t *testing.T) {
 	}
 	const shifted = "4 cells … format.LongRows()"
 	expect[address](t, "name,city,note\nSmith, John,Leeds,\n", nil, "[]", shifted)
-	expect[address](t, "name,city,note,\nAda,York,x,\nBo,Hull,,\nA, B,Leeds,,\n", nil, "[{Ada York x} {Bo Hull }]", "5 cells")
+	expect[address](t, "name,city,note,\nAda,York,x,\nBo,Hull,,\nA, B,Leeds,,\n", nil,
+		"[{Ada York x} {Bo Hull }]", "5 cells")
 	expect[note](t, "Mill,Ann,7,", options{noteColumns}, "[]", shifted)
 	expect[note](t, "Mill,Ann,7,", options{noteColumns, format.LongRows()}, "[{Mill <Ann> 7}]")
 	expect[note](t, `"Mill","Ann",7,`, options{noteColumns}, "[{Mill <Ann> 7}]")
@@ -118,7 +119,8 @@ func TestTextFormulasAndSingleQuotes(t *testing.T) {
 	expect[row](t, "id;name\n=\"1\"&\"2\";'=\"3\"\n", nil, `[{="1"&"2" ="3"}]`)
 	expect[row](t, "id;name\n=\"1\";a\n", options{format.NoFormulaGuard()}, `[{="1" a}]`)
 	expect[sale](t, "shop name;amount\na;=\"007\"\n", nil, "[{a 7}]")
-	expect[row](t, "id, name\n1, 'Ada'\nx,'Allo 'Allo'\n2,'tis\n", nil, "[{x 'Allo 'Allo'} {2 'tis}]", "format.Quotes(true)")
+	expect[row](t, "id, name\n1, 'Ada'\nx,'Allo 'Allo'\n2,'tis\n", nil,
+		"[{x 'Allo 'Allo'} {2 'tis}]", "format.Quotes(true)")
 	expect[row](t, "id, name\n1, 'Ada'\n", options{format.Quotes(true)}, "[{1 'Ada'}]")
 }
 

@@ -197,7 +197,8 @@ func TestJSONRefusesWhatInterfacesLose(t *testing.T) {
 			return hiding{hidden, n}
 		},
 	} {
-		written(t, "JSON", format.JSON[fieldsPair[any]](), func(n int64) *fieldsPair[any] { return &fieldsPair[any]{V: held(n)} })
+		written(t, "JSON", format.JSON[fieldsPair[any]](),
+			func(n int64) *fieldsPair[any] { return &fieldsPair[any]{V: held(n)} })
 	}
 }
 

@@ -108,7 +108,8 @@ func TestDecimalInCSV(t *testing.T) {
 		{format.CSVOption{}, "1.005", "is ambiguous"},
 		{format.CSVOption{}, "", "is no value"},
 	} {
-		got, err := fieldsRead(t, format.CSV[one[decimal.Decimal]](c.option, format.Columns("id", "probe")), "1,"+c.cell)
+		got, err := fieldsRead(t, format.CSV[one[decimal.Decimal]](c.option, format.Columns("id", "probe")),
+			"1,"+c.cell)
 		if got.Probe.String() != c.want && !strings.Contains(fmt.Sprint(err), c.want) {
 			t.Errorf("%s is read as %v, %v; want %s", c.cell, got.Probe, err, c.want)
 		}

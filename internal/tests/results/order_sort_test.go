@@ -158,11 +158,15 @@ func TestOrderRefusals(t *testing.T) {
 		"Parallel(2): one task sorts all values":                       func(_, s events) { stream.Sort(s, "step").DropLate().Parallel(2) },
 		`call AssignTime between it and step "in"`:                     func(s, _ events) { stream.Sort(s, "step").DropLate() },
 		"ByProcessingTime: it has no windows":                          func(_, s events) { stream.Sort(s.ByProcessingTime(), "step").DropLate() },
-		"DropLate: the step has no stream of late values":              func(_, s events) { key(s).Count("step").DropLate() },
-		"or ByProcessingTime on the stream":                            func(s, _ events) { key(s).Deduplicate("step", time.Hour) },
-		"Deduplicate(0s): take 1ms":                                    func(_, s events) { key(s).Deduplicate("step", 0) },
-		"Deduplicate emits values and aggregates none":                 func(_, s events) { key(s).Every(time.Second).Deduplicate("step", time.Hour) },
-		"Sort emits values and aggregates none":                        func(_, s events) { key(s).Combine().Sort("step").DropLate() },
+		"DropLate: the step has no stream of late values": func(_, s events) {
+			key(s).Count("step").DropLate()
+		},
+		"or ByProcessingTime on the stream": func(s, _ events) { key(s).Deduplicate("step", time.Hour) },
+		"Deduplicate(0s): take 1ms":         func(_, s events) { key(s).Deduplicate("step", 0) },
+		"Deduplicate emits values and aggregates none": func(_, s events) {
+			key(s).Every(time.Second).Deduplicate("step", time.Hour)
+		},
+		"Sort emits values and aggregates none": func(_, s events) { key(s).Combine().Sort("step").DropLate() },
 		"declare it with TimeBy": func(_, s events) {
 			stream.KeyBy(stream.Map(s, "key", event.key), strings.ToLower).Deduplicate("step", time.Hour).DropLate()
 		},

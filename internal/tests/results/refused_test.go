@@ -155,7 +155,8 @@ func sumOf[N stream.Number](t *testing.T, values ...N) (results []string) {
 	} {
 		h, got := streamtest.New(t), ""
 		in := stream.From(h.Topology(), "in", stream.Slice(values...))
-		stream.ForEach(declare(stream.KeyBy(in, func(N) bool { return true })), "out", func(_ context.Context, n N) error {
+		declared := declare(stream.KeyBy(in, func(N) bool { return true }))
+		stream.ForEach(declared, "out", func(_ context.Context, n N) error {
 			got = fmt.Sprint(n)
 			return nil
 		})

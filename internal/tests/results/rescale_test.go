@@ -237,7 +237,9 @@ var steps = []struct {
 	{"over", true, over(rescaleFirst)},
 	{"over merged", false, over((*job).merged)},
 	{"deduplicate", true, func(j *job) { rescaleStep(j, j.keyed(0).Deduplicate("step", 2*time.Second).DropLate()) }},
-	{"deduplicate merged", false, func(j *job) { rescaleStep(j, j.merged().Deduplicate("step", 2*time.Second).DropLate()) }},
+	{"deduplicate merged", false, func(j *job) {
+		rescaleStep(j, j.merged().Deduplicate("step", 2*time.Second).DropLate())
+	}},
 	{"process", true, process(rescaleFirst)},
 	{"process merged", false, process((*job).merged)},
 	{"process leaping", true, process((*job).leaping)},

@@ -129,7 +129,8 @@ func TestCloseIdleEmitsALoneValue(t *testing.T) {
 			return stream.Map(stream.Sort(s, "step").DropLate().CloseIdle(), "key", event.key)
 		},
 		"Deduplicate": func(s events) stream.Stream[string] {
-			return stream.Map(stream.KeyBy(s, event.key).Deduplicate("step", time.Minute).DropLate().CloseIdle(), "key", event.key)
+			return stream.Map(stream.KeyBy(s, event.key).Deduplicate("step", time.Minute).DropLate().CloseIdle(),
+				"key", event.key)
 		},
 		"ExpireAfter": func(s events) stream.Stream[string] {
 			return stream.Map(stream.KeyBy(s, event.key).ExpireAfter(time.Minute).Count("step").CloseIdle(), "key", key)
@@ -204,8 +205,8 @@ func TestRunFailsForTimersWithoutEventTime(t *testing.T) {
 	wantFailure(t, err, `timers "cancel" of step "dunning"`, "AssignTime", "ByProcessingTime")
 }
 
-// Timers that the end of the input fires are no cause for a warning. Watermarks pass through windows of processing time,
-// but beside another input they do not reach the timers.
+// Timers that the end of the input fires are no cause for a warning. Watermarks pass through windows of processing
+// time, but beside another input they do not reach the timers.
 func TestTimersWithoutEventTimeOnInputThatEnds(t *testing.T) {
 	for _, beside := range []bool{false, true} {
 		top := stream.New("timers")

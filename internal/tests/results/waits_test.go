@@ -167,7 +167,8 @@ func TestHeldValuesWarn(t *testing.T) {
 	})
 }
 
-// A Deduplicate that releases values at an idle time is healthy, and so is one whose values wait while event time moves.
+// A Deduplicate that releases values at an idle time is healthy, and so is one whose values wait while event time
+// moves.
 func TestDeduplicateDoesNotWarn(t *testing.T) {
 	top := stream.New("winner")
 	for step, second := range map[string]time.Duration{"earlier": -time.Second, "later": time.Second} {

@@ -48,7 +48,8 @@ func TestManyOpenWindowsWithOffsets(t *testing.T) {
 			if r.IntN(4) == 0 {
 				d = newest - bound - time.Duration(r.Int64N(int64(size))) // just behind the watermark
 			}
-			e, watermark, missed := at(fmt.Sprint(r.IntN(keys)), d), noon.Add(newest-bound).Truncate(100*time.Millisecond), false
+			e, watermark, missed := at(fmt.Sprint(r.IntN(keys)), d),
+				noon.Add(newest-bound).Truncate(100*time.Millisecond), false
 			for start := e.At.Add(-time.Duration((e.At.UnixNano() - int64(offset)) % int64(every))); start.Add(size).After(e.At); start = start.Add(-every) {
 				if start.Add(size).After(watermark) {
 					want[window{e.Key, start.UnixNano()}]++
@@ -175,7 +176,8 @@ func TestSessionsDoNotOverlapAfterALateValue(t *testing.T) {
 	same(t, late.Values(), "12:09 a", "11:58 a")
 }
 
-// After CloseIdle a value that would have continued a session is late, and begins no other one. A value of another key is not.
+// After CloseIdle a value that would have continued a session is late, and begins no other one.
+// A value of another key is not.
 func TestCloseIdleReportsAMissedSession(t *testing.T) {
 	windowsUnderKills(t, func(t testing.TB, h *streamtest.Harness) {
 		in := streamtest.In[event](h, "in")
@@ -187,7 +189,8 @@ func TestCloseIdleReportsAMissedSession(t *testing.T) {
 		in.Send(at("a", 9*time.Minute), at("b", 9*time.Minute), at("c", 10*time.Minute), at("a", 14*time.Minute))
 		in.Send(at("a", 23*time.Minute), at("a", 30*time.Minute), at("a", 13*time.Minute)) // more than a gap later
 		h.Finish()
-		same(t, out.Values(), "a 12:00:00-12:14:00 2", "c 12:00:00-12:10:00 1", "a 12:14:00-12:40:00 3", "b 12:09:00-12:19:00 1", "c 12:10:00-12:20:00 1")
+		same(t, out.Values(), "a 12:00:00-12:14:00 2", "c 12:00:00-12:10:00 1", "a 12:14:00-12:40:00 3",
+			"b 12:09:00-12:19:00 1", "c 12:10:00-12:20:00 1")
 		same(t, late.Values(), "12:09 a", "12:13 a")
 	})
 }

@@ -208,7 +208,8 @@ func (c *composer) aggregation() (table.Aggregation[row, int64], func([]row) int
 		return table.CountDistinct(of), over(func(v []int64) int64 { return int64(len(slices.Compact(v))) })
 	case 5:
 		tenths := func(mean float64, _ int64) int64 { return int64(10 * mean) }
-		return orZero(table.Both(table.Mean(of), table.Count[row](), tenths)), over(func(v []int64) int64 { return tenths(float64(sum(v))/float64(len(v)), 0) })
+		return orZero(table.Both(table.Mean(of), table.Count[row](), tenths)),
+			over(func(v []int64) int64 { return tenths(float64(sum(v))/float64(len(v)), 0) })
 	case 6:
 		a, compute := c.aggregation()
 		odd := func(r row) bool { return of(r)%2 != 0 }

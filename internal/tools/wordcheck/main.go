@@ -210,7 +210,8 @@ func run(ctx context.Context, count Topology, s *settings) error {
 	options := []askback.Option{
 		askback.WithStrategy(s.strategy), faults.Kill(s.kills, s.seed),
 		askback.WithMaxPayload(payload), askback.WithFrameSize(s.frameSize), askback.WithTransport(askback.Transport(s.transport)),
-		askback.WithServer(s.server), askback.WithCredentials(s.creds), askback.WithCA(s.ca), askback.WithDomain(s.domain),
+		askback.WithServer(s.server), askback.WithCredentials(s.creds), askback.WithCA(s.ca),
+		askback.WithDomain(s.domain),
 		askback.OnProgress(ui.progress), askback.OnRecovery(ui.recovery), askback.OnEvent(ui.event),
 	}
 	if s.dir != "" {

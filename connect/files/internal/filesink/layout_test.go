@@ -123,12 +123,14 @@ func TestTextStaysInItsFolder(t *testing.T) {
 		"a%2Fb": "a%252Fb", "a=b\x00\n": "a%3Db%00%0A", "Köln am Rhein": "Köln am Rhein", "\xff": "%FF",
 	} {
 		dir := t.TempDir()
-		w := startWriter(t, Sink[wordRow](filepath.Join(dir, "out"), FormatExtension(), unsynced, FolderBy("w", func(r wordRow) string { return r.Word }), byRow), 1)
+		w := startWriter(t, Sink[wordRow](filepath.Join(dir, "out"), FormatExtension(), unsynced,
+			FolderBy("w", func(r wordRow) string { return r.Word }), byRow), 1)
 		if err := w.Write(t.Context(), wordRow{Word: strings.Repeat("/", 85)}); !strings.Contains(fmt.Sprint(err), "shorten") || bolt.IsPermanent(err) {
 			t.Errorf("a long text: %v", err)
 		}
 		publishAll(t, w, wordRow{Word: text})
-		if got := must.Get(filepath.Glob(filepath.Join(dir, "*", "*", "*"))); len(got) != 1 || got[0] != dir+"/w="+want+"/n=0/out.00000001.tsv" {
+		got := must.Get(filepath.Glob(filepath.Join(dir, "*", "*", "*")))
+		if len(got) != 1 || got[0] != dir+"/w="+want+"/n=0/out.00000001.tsv" {
 			t.Errorf("%q goes to %q, want w=%s", text, got, want)
 		}
 	}

@@ -149,7 +149,8 @@ SELECT root.oid::bigint, relfilenode::bigint AS file, root.oid::regclass::text A
 		AS keyorigin,
 	(SELECT json_agg(c) FROM (SELECT attname AS name, concat_ws(' ', atttypid, atttypmod, attcollation) AS type, version, attnum AS number, id::bigint AS base, list AS array,
 		typcategory = 'S' AS textual, attgenerated AS generated, has_column_privilege(root.oid, attnum, 'SELECT') AS readable,
-		atttypmod AS modifier, atttypid::bigint AS declared, attcollation::bigint AS collation, version::bigint AS xid, age,
+		atttypmod AS modifier, atttypid::bigint AS declared, attcollation::bigint AS collation, ` +
+	`version::bigint AS xid, age,
 		(SELECT json_agg(l) FROM (SELECT oid::bigint, enumlabel AS text, enumsortorder AS rank,
 			xmin::text::bigint AS xid, age(xmin) FROM pg_enum WHERE enumtypid = id) l) AS labels,
 		CASE WHEN NOT list AND (typtype = 'c' OR typtype = 'e' AND id <> atttypid) THEN '::' || id::regtype END AS cast,

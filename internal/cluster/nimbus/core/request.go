@@ -129,7 +129,8 @@ func (c *Core) Activate(now time.Time, name string, active bool) (*Write, *clust
 	}
 	next := t.change()
 	become(next, to, wall(now))
-	return t.write(next, cluster.Event{At: next.Since, Kind: cluster.StatusChanged, Text: string(next.Status)}), next, nil
+	changed := cluster.Event{At: next.Since, Kind: cluster.StatusChanged, Text: string(next.Status)}
+	return t.write(next, changed), next, nil
 }
 
 // become makes a record active or inactive. If it had failed, its workers restore the tasks that have.
