@@ -44,7 +44,9 @@ func Put(ctx context.Context, nc *nats.Conn, u *natscluster.User, p natscluster.
 	if err != nil {
 		return cluster.Artefact{}, err
 	}
-	if info, err := store.GetInfo(ctx, sha); err == nil && is(info, a) {
+	// An upload replaces the object that others may be reading, so a slow answer must not pass for "not found".
+	find := func(ctx context.Context) (*jetstream.ObjectInfo, error) { return store.GetInfo(ctx, sha) }
+	if info, err := answered(ctx, find); err == nil && is(info, a) {
 		progress(size, size)
 		return a, nil
 	} else if err == nil {

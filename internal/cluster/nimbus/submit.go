@@ -112,9 +112,15 @@ func (v *verified) check(ctx context.Context, nc *nats.Conn, p natscluster.Subje
 	if known {
 		return nil
 	}
-	if err := artefact.Get(ctx, nc, p, a, io.Discard); errors.Is(err, artefact.ErrMismatch) { // the next submission uploads it anew
-		return errors.Join(err, artefact.Remove(ctx, nc, p, a))
-	} else if err != nil {
+	err = artefact.Get(ctx, nc, p, a, io.Discard)
+	if errors.Is(err, artefact.ErrMismatch) {
+		// Of two uploads of one program at the same time, the later one can purge the chunks of the earlier.
+		if now, lost := artefact.Find(ctx, nc, p, a); lost == nil && now != object {
+			return v.check(ctx, nc, p, a)
+		}
+		return errors.Join(err, artefact.Remove(ctx, nc, p, a)) // the next submission uploads it anew
+	}
+	if err != nil {
 		return err
 	}
 	v.mu.Lock()
