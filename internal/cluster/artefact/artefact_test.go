@@ -16,12 +16,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/artefact"
 	"github.com/askback/askback/internal/cluster/natscluster"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/natstest"
 	"github.com/askback/askback/internal/transport/natschan/embed"
 )
@@ -453,4 +455,19 @@ func TestPutDuringElection(t *testing.T) {
 			t.Errorf("%v, %v before the election has ended", err, time.Until(elected))
 		}
 	})
+}
+
+// A server that syncs each write stores more slowly than loopback carries, and drops what its queue cannot hold.
+func TestPutWaitsForASlowStore(t *testing.T) {
+	s := natstest.Serve(t, &server.Options{
+		Host: "127.0.0.1", Port: server.RANDOM_PORT, JetStream: true, StoreDir: t.TempDir(),
+		SyncAlways: true, StreamMaxBufferedSize: 2 << 20,
+	})
+	nc := must.Get(nats.Connect(s.ClientURL()))
+	defer nc.Close()
+	js := must.Get(jetstream.New(nc))
+	must.Get(js.CreateObjectStore(t.Context(), jetstream.ObjectStoreConfig{Bucket: p.Artefacts()}))
+	a, err := artefact.Put(t.Context(), nc, &natscluster.User{}, p, program(t, 32<<20), nil)
+	must.Do(t, err)
+	must.Do(t, artefact.Get(t.Context(), nc, p, a, io.Discard))
 }

@@ -19,8 +19,8 @@ import (
 	"github.com/askback/askback/internal/transport/natscheck"
 )
 
-// inFlight is how much is sent before the server is asked whether it has come: a slow network then shows as slow
-// progress, and not as a connection that does not answer.
+// inFlight is how much is sent before the server is asked whether it has taken that in. A slow network then shows as
+// slow progress, and a slow disk does not fill the stream's queue, which would drop chunks.
 const inFlight = 1 << 20
 
 // patience is how long the network, and the servers' disks, may take for inFlight bytes.
@@ -59,7 +59,7 @@ func Put(ctx context.Context, nc *nats.Conn, u *natscluster.User, p natscluster.
 		return cluster.Artefact{}, fmt.Errorf("program: %w", err)
 	}
 	defer func() { _ = f.Close() }()
-	up := &upload{ctx: ctx, nc: nc, r: io.LimitReader(f, size+1), size: size, progress: progress}
+	up := &upload{ctx: ctx, nc: nc, store: p.Artefacts(), r: io.LimitReader(f, size+1), size: size, progress: progress}
 	by, err := uploadedBy(u, sha)
 	if err != nil {
 		return cluster.Artefact{}, fmt.Errorf("upload %s: %w", path, err)
@@ -129,10 +129,11 @@ func is(info *jetstream.ObjectInfo, a cluster.Artefact) bool {
 	return err == nil && info.Size == uint64(a.Size) && info.Digest == "SHA-256="+base64.URLEncoding.EncodeToString(sum)
 }
 
-// An upload is a file that is read no faster than the network takes it.
+// An upload is a file that is read no faster than the object store takes it.
 type upload struct {
 	ctx        context.Context
 	nc         *nats.Conn
+	store      string
 	r          io.Reader
 	done, size int64
 	confirmed  int64
@@ -141,9 +142,7 @@ type upload struct {
 
 func (u *upload) Read(p []byte) (int, error) {
 	if u.done-u.confirmed >= inFlight {
-		ctx, cancel := context.WithTimeout(u.ctx, patience)
-		defer cancel()
-		if err := u.nc.FlushWithContext(ctx); err != nil {
+		if err := u.await(); err != nil {
 			return 0, err
 		}
 		u.confirmed = u.done
@@ -152,4 +151,15 @@ func (u *upload) Read(p []byte) (int, error) {
 	n, err := u.r.Read(p)
 	u.done += int64(n)
 	return n, err
+}
+
+// await returns when the stream has taken in all chunks so far. The library does not show their acknowledgements, so
+// it sends a message that queues behind them, and that the stream rejects.
+func (u *upload) await() error {
+	ctx, cancel := context.WithTimeout(u.ctx, patience)
+	defer cancel()
+	m := nats.NewMsg("$O." + u.store + ".C.none")
+	m.Header.Set(jetstream.ExpectedStreamHeader, "none")
+	_, err := u.nc.RequestMsgWithContext(ctx, m)
+	return err
 }
