@@ -33,11 +33,14 @@ func (c *compiler) checkEmission(n *node) {
 	c.refuse(n, never, from.name, remedy)
 }
 
+// A synthetic source generates its values, as Generate and Slice do.
+type synthetic interface{ generates() }
+
 // isTrial reports whether the job has no connector: it generates all of its values, and ends only in ForEach. Such a
 // job may be run just for its state or its load.
 func (t *Topology) isTrial() bool {
 	return !slices.ContainsFunc(t.nodes, func(n *node) bool {
-		_, generates := n.from.(interface{ generates() })
+		_, generates := n.from.(synthetic)
 		return n.kind == source && !generates || n.kind == sink && !n.plain
 	})
 }
