@@ -21,10 +21,10 @@ import (
 const syncInterval = 5 * time.Second
 
 // These pauses lie between two syncs of a stream. A busy job would otherwise make thousands in a second, each for a few
-// messages.
+// messages. A webhook's senders wait for the journal, whose syncs queue behind those of the log in the file system.
 const (
-	logSyncPause     = 2 * time.Millisecond
-	journalSyncPause = time.Millisecond
+	logSyncPause     = 10 * time.Millisecond
+	journalSyncPause = 500 * time.Microsecond
 )
 
 // syncsOnRequest reports whether the run syncs its store before it acts outside.

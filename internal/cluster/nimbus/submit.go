@@ -114,10 +114,6 @@ func (v *verified) check(ctx context.Context, nc *nats.Conn, p natscluster.Subje
 	}
 	err = artefact.Get(ctx, nc, p, a, io.Discard)
 	if errors.Is(err, artefact.ErrMismatch) {
-		// Of two uploads of one program at the same time, the later one can purge the chunks of the earlier.
-		if now, lost := artefact.Find(ctx, nc, p, a); lost == nil && now != object {
-			return v.check(ctx, nc, p, a)
-		}
 		return errors.Join(err, artefact.Remove(ctx, nc, p, a)) // the next submission uploads it anew
 	}
 	if err != nil {
