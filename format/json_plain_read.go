@@ -32,6 +32,7 @@ type plainReader struct {
 	depth     int
 	matched   bool   // a field, or the record is no struct
 	unescaped []byte // the last string that had escapes
+	unknown   []int  // where the names begin that no field has, of all objects that are open
 }
 
 // read reports whether it has read a record. If not, the value is zero again.
@@ -39,7 +40,7 @@ func (d *plainReader) read(text []byte, into reflect.Value) bool {
 	if len(text) == 0 || text[0] != '{' && text[0] != '[' || !d.tries() {
 		return false
 	}
-	d.text, d.depth, d.matched = text, 0, !d.ofStruct
+	d.text, d.depth, d.matched, d.unknown = text, 0, !d.ofStruct, d.unknown[:0]
 	into.Elem().SetZero() // a caller that has not would get slices beyond their memory
 	end := d.value(0, d.shape, into.UnsafePointer())
 	if d.text = nil; d.took(end > 0 && d.matched && jsonSpace(text, end) == len(text)) {
@@ -136,11 +137,13 @@ func (d *plainReader) object(i int, s *plainShape, p unsafe.Pointer) int {
 	if c == '}' {
 		return i + 1
 	}
-	var seen, misspelt uint64 // sets of fields
+	var seen uint64 // a set of fields
+	outer := len(d.unknown)
 	for k := 0; c == '"'; k++ {
 		if k < len(fields) && fields[k].begins(text, i) { // they mostly come in their order
 			i += len(fields[k].head)
 		} else {
+			begin := i
 			name, end := d.quoted(i)
 			if c, i = d.next(end); end == 0 || c != ':' {
 				return 0
@@ -150,7 +153,7 @@ func (d *plainReader) object(i int, s *plainShape, p unsafe.Pointer) int {
 				k = slices.Index(s.aliases, unsafe.String(unsafe.SliceData(name), len(name)))
 			}
 			if k < 0 && s != nil {
-				misspelt |= s.misspeltAs(name, seen)
+				d.unknown = append(d.unknown, begin)
 			}
 		}
 		switch {
@@ -171,7 +174,7 @@ func (d *plainReader) object(i int, s *plainShape, p unsafe.Pointer) int {
 		} else if i+1 < len(text) && text[i] == ',' && text[i+1] == '"' {
 			c, i = '"', i+1
 			continue
-		} else if c, i = d.next(i); c == '}' && misspelt&^seen == 0 {
+		} else if c, i = d.next(i); c == '}' && (len(d.unknown) == outer || !d.misspells(s, seen, outer)) {
 			return i + 1
 		} else if c != ',' {
 			return 0
@@ -181,18 +184,24 @@ func (d *plainReader) object(i int, s *plainShape, p unsafe.Pointer) int {
 	return 0
 }
 
-// misspeltAs returns the set of fields that a name misspells, without those that were seen.
-func (s *plainShape) misspeltAs(name []byte, seen uint64) (fields uint64) {
+// misspells reports whether an object lacks a field, and has a misspelling of its name. It takes the object's unknown
+// names, which begin at an index, off the list.
+func (d *plainReader) misspells(s *plainShape, seen uint64, from int) bool {
+	names := d.unknown[from:]
+	d.unknown = d.unknown[:from]
 	if seen+1 == 1<<len(s.fields) {
-		return 0
+		return false
 	}
-	letters := row.LettersOf(name)
-	for k := range s.spellings {
-		if seen&(1<<k) == 0 && s.spellings[k].Misspelt(name, letters) {
-			fields |= 1 << k
+	for _, begin := range names {
+		name, _ := d.quoted(begin)
+		letters := row.LettersOf(name)
+		for k := range s.spellings {
+			if seen&(1<<k) == 0 && s.spellings[k].Misspelt(name, letters) {
+				return true
+			}
 		}
 	}
-	return fields
+	return false
 }
 
 // plainIndex returns the index of the field of a name, or -1. No two differ only in case.
