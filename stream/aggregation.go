@@ -213,6 +213,7 @@ func MaxBy[T any, V cmp.Ordered](rank func(v T) V) Aggregation[T, []T, []T] {
 
 // Collect keeps all values for a function that must see a window as a whole. Those of a tumbling window are in the order in which they
 // came; hopping windows and sessions have them in that order within each part that was merged.
+// The function may reorder the values. It must not change what they refer to, since windows that overlap share that.
 func Collect[T, R any](result func(all []T) R) Aggregation[T, []T, R] {
 	return Aggregation[T, []T, R]{
 		name:    "Collect",

@@ -14,6 +14,7 @@ import (
 type Generator[T any] struct {
 	n     int64
 	none  bool // n is 0, and means no values
+	holds bool // it keeps its values, and a restarted task emits them again
 	rate  float64
 	value func(i int64) T
 }
@@ -22,14 +23,15 @@ type Generator[T any] struct {
 // j, j+k, j+2k …
 //
 // The value must follow from i alone: f takes neither time nor chance from the machine; a random number is seeded with i.
-// Several goroutines call f at once.
+// Several goroutines call f at once. A later step may change what a value refers to, so f makes each value anew.
 func Generate[T any](n int64, f func(i int64) T) *Generator[T] { return &Generator[T]{n: n, value: f} }
 
 // Slice returns a source of these values, which its tasks share as with Generate. A restored process must give the same
 // values.
 func Slice[T any](values ...T) *Generator[T] {
 	values = slices.Clone(values)
-	return &Generator[T]{n: int64(len(values)), none: len(values) == 0, value: func(i int64) T { return values[i] }}
+	value := func(i int64) T { return values[i] }
+	return &Generator[T]{n: int64(len(values)), none: len(values) == 0, holds: true, value: value}
 }
 
 // Rate emits values at a steady rate, which all tasks share evenly; 0, the default, is without limit. After a pause the
@@ -44,6 +46,11 @@ func (g *Generator[T]) Endless() bool { return g.n == 0 && !g.none }
 
 // generates marks a source that reads nothing from outside the job.
 func (*Generator[T]) generates() {}
+
+// A valueHolder is a source that may keep the values which it has emitted.
+type valueHolder interface{ holdsValues() bool }
+
+func (g *Generator[T]) holdsValues() bool { return g.holds }
 
 // New returns the reader of one task.
 func (g *Generator[T]) New() Reader[T] {

@@ -65,7 +65,10 @@ func (c *compiler) lowerStep(o *chain, n *node) operator.Step {
 
 // reuse tells whether the step goes on using the values that it has emitted.
 func (n *node) reuse() operator.Reuse {
+	held, _ := n.from.(valueHolder)
 	switch {
+	case held != nil && held.holdsValues():
+		return operator.ReusesState
 	case n.piecemeal:
 		return operator.ReusesBuffers
 	case n.assigns || n.combines || n.passesOn || n.table != nil:

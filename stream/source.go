@@ -24,6 +24,7 @@ type Source[T any] interface {
 //
 // Values that Next emits must follow from the position alone: after Seek(p), the same calls emit the same values that
 // followed Position() == p before, unless the source logs ahead. A []byte inside a value may be a view that is valid during out only.
+// A fused step may change what a value refers to, so a reader emits a copy of a value that it keeps.
 //
 // The optional interfaces of a spout count here too, found by type assertion: spout.Opener, spout.Progresser,
 // spout.Lagger, spout.Pacer, spout.Releaser, io.Closer. A Source may be a bolt.Verifier.
