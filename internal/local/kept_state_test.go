@@ -17,6 +17,8 @@ import (
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/natstest"
 	"github.com/askback/askback/internal/testkit/suite"
+	"github.com/askback/askback/strategy"
+	"github.com/askback/askback/stream"
 )
 
 func plainServer(t *testing.T) string {
@@ -42,6 +44,19 @@ func TestStartWithoutKeepLeavesKeptState(t *testing.T) {
 	fresh := new(sums)
 	version{tasks: 1, upTo: 50, out: fresh}.must(t, on)
 	fresh.check(t, 0, 0, 50)
+}
+
+func TestStrategyWithoutALogIsRefusedBesideState(t *testing.T) {
+	for _, on := range [][]askback.Option{
+		{askback.WithDir(t.TempDir())},
+		{askback.WithServer(plainServer(t)), askback.WithKeep()},
+	} {
+		version{tasks: 1, upTo: 100, out: new(sums)}.must(t, on...)
+		top := stream.New("ledger")
+		stream.From(top, "in", stream.Slice(1))
+		_, err := askback.Run(t.Context(), top, append(on, askback.WithStrategy(strategy.None))...)
+		says(t, err, "strategy none would begin empty")
+	}
 }
 
 func TestEmptyDirIsRefused(t *testing.T) {

@@ -241,7 +241,7 @@ func (r *run) open(ctx context.Context) (err error) {
 		r.lent.Syncer = r.journalSyncer
 	}
 	if r.strategy.Log == nil {
-		return nil
+		return r.checkNoLog(ctx)
 	}
 	opt := natslog.Options{Prefix: r.opt.Prefix, Topology: r.plan.Name, Plan: r.plan.Version}
 	opt.Domain, opt.Probe, opt.AnyPlan = r.opt.Domain, true, true

@@ -25,18 +25,41 @@ func (r *run) findLog(ctx context.Context) (*natslog.Log, error) {
 	return log, err
 }
 
+// isKept reports whether a log has state that an earlier run has kept.
+func isKept(ctx context.Context, log *natslog.Log) (bool, error) {
+	logged, err := log.Tasks(ctx)
+	life := log.Life()
+	return !life.Temporary && (len(logged) > 0 || life.Instance != "" || len(life.Stores) > 0), err
+}
+
+// checkNoLog refuses to start a strategy without a log beside kept state.
+func (r *run) checkNoLog(ctx context.Context) error {
+	if !r.opt.Keeps() {
+		return nil
+	}
+	found, err := r.findLog(ctx)
+	if err != nil || found == nil {
+		return err
+	}
+	kept, err := isKept(ctx, found)
+	if err != nil || !kept {
+		return err
+	}
+	return fmt.Errorf("askback: the strategy %v would begin empty beside the state that an earlier run of topology %q "+
+		"has kept: give the strategy of that run, or take another directory or name", r.strategy, r.plan.Name)
+}
+
 // deleteLeftover deletes a temporary log. It refuses to start beside a log that an earlier run has kept.
 func (r *run) deleteLeftover(ctx context.Context) error {
 	found, err := r.findLog(ctx)
 	if err != nil || found == nil {
 		return err
 	}
-	logged, err := found.Tasks(ctx)
+	kept, err := isKept(ctx, found)
 	if err != nil {
 		return err
 	}
-	life := found.Life()
-	if !life.Temporary && (len(logged) > 0 || life.Instance != "" || len(life.Stores) > 0) {
+	if kept {
 		return fmt.Errorf("askback: the server has state that an earlier run of topology %q has kept: "+
 			"give --keep (askback.WithKeep) to resume from it, add %s=%s to discard it, or take another name",
 			r.plan.Name, Restore, EmptySource)
