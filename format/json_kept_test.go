@@ -47,6 +47,16 @@ func jsonRefuses[T any](t *testing.T, record, want string) {
 	}
 }
 
+func TestJSONNullInAString(t *testing.T) {
+	type sale struct {
+		Cents    int64  `json:",string"`
+		Tip      int64  `json:",string,omitzero"`
+		Discount *int64 `json:",string"`
+	}
+	jsonRefuses[sale](t, `{"Cents": "null"}`, "field Cents: it is NULL")
+	jsonRefuses[sale](t, `{"Cents":"1","Tip":"null","Discount":"null"}`, "")
+}
+
 func TestJSONMisspelledNames(t *testing.T) {
 	for fields, like := range map[string]string{
 		`"amuont":1`: "amuont", `"AMONT":1`: "AMONT", `"ammount":1`: "ammount", `"contury":"b"`: "",

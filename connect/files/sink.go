@@ -38,14 +38,15 @@ func Extension(ext string) Option { return option(filesink.Extension(ext)) }
 
 // JSON writes each value as one line of JSON, by the rules of encoding/json. So a []byte is base64 whatever is in it, and what
 // reads the file need not guess; a text that people are to read is a string, or written by Format. A tuple becomes an object
-// with its fields in their order; bytes and text are the same in a tuple, and are written as text, with U+FFFD for what is not
-// UTF-8.
+// with its fields in their order; bytes and text are the same in a tuple, and are written as text.
+// Text that is not UTF-8 is refused.
 //
 // A type of which encoding/json would leave out a part is rejected, such as a struct that embeds a time beside other fields.
 func JSON() Option { return option(filesink.JSON()) }
 
 // Format sets how a value becomes a line: f appends it to dst, without line feed, and returns the result. For Sink, V is
 // the type of its values; for Bolt it is tuple.Tuple. A function for another type fails the sink before it begins.
+// A value whose line has a line feed is refused.
 func Format[V any](f func(dst []byte, v V) []byte) Option { return option(filesink.Format(f)) }
 
 // Sink returns a typed sink that writes each value as a line to files, exactly once:

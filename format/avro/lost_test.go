@@ -1,6 +1,7 @@
 package avro_test
 
 import (
+	"math"
 	"sync"
 	"testing"
 	"time"
@@ -47,4 +48,31 @@ func TestRefusesLostFields(t *testing.T) {
 	wantWritten(t, &Listed{[]Day{Day{at}}}, long(1)+long(0), "field All ")
 	wantWritten(t, &Stamped{at, 1}, long(5)+long(1), "")
 	wantWritten(t, &Healthy{On: at}, long(5), "")
+}
+
+func TestRefusesNumbersThatAFloatWouldChange(t *testing.T) {
+	for _, c := range []struct {
+		schema  string
+		v       any
+		failure string
+	}{
+		{`"float"`, 1e300, "does not fit"},
+		{`"float"`, int32(1<<24 + 1), "rounded"},
+		{`"double"`, int64(-1<<53 - 1), "rounded"},
+		{`"double"`, uint64(math.MaxUint64), "rounded"},
+		{`"float"`, 0.1, ""},
+		{`"float"`, math.Inf(1), ""},
+		{`"float"`, 0, ""},
+		{`"double"`, int64(1<<53 - 1), ""},
+		{`"double"`, int64(math.MinInt64), ""},
+	} {
+		e := must.Get(avro.Plain[any](c.schema).NewEncoder())
+		must.Get(e.Append(rules.NewContext(t.Context(), rules.Eighth), nil, &c.v))
+		_, err := e.Append(t.Context(), nil, &c.v)
+		if c.failure == "" {
+			must.Do(t, err)
+		} else {
+			wantFault(t, err, c.failure)
+		}
+	}
 }

@@ -5,8 +5,10 @@ import (
 	"context"
 	"encoding/binary"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math"
+	"math/bits"
 	"reflect"
 	"slices"
 	"strings"
@@ -388,7 +390,13 @@ func (p *planner) scalarWriter(n *node, t reflect.Type) (writer, error) {
 	}
 	count := instants[n.unit].count
 	symbolic := n.kind == "enum" && t.Kind() == reflect.String && reflect.PointerTo(t).NumMethod() == 0
-	return func(_ context.Context, dst []byte, v reflect.Value, _ int) ([]byte, error) {
+	floating := n.kind == "float" || n.kind == "double"
+	return func(ctx context.Context, dst []byte, v reflect.Value, _ int) ([]byte, error) {
+		if floating {
+			if err := row.Refuse(ctx, floatMisfit(v, n.kind == "float")); err != nil {
+				return nil, err
+			}
+		}
 		if symbolic {
 			if i := slices.Index(n.symbols, v.String()); i >= 0 {
 				return binary.AppendVarint(dst, int64(i)), nil
@@ -410,6 +418,31 @@ func (p *planner) scalarWriter(n *node, t reflect.Type) (writer, error) {
 		unscaled := in.bytes()
 		return appendString(append(dst, in.b...), unscaled), nil
 	}, nil
+}
+
+var (
+	errFloatRange = errors.New("the number does not fit a float: give it a double in the schema")
+	errRounded    = errors.New("the integer would be rounded: give it a long in the schema, or convert it to a float")
+)
+
+// floatMisfit returns why a float, or else a double, cannot hold a number. The digits of a fraction may be rounded.
+func floatMisfit(v reflect.Value, single bool) error {
+	var size uint64
+	switch {
+	case v.CanFloat():
+		if x := v.Float(); single && !math.IsInf(x, 0) && math.IsInf(float64(float32(x)), 0) {
+			return errFloatRange
+		}
+	case v.CanInt():
+		size = uint64(max(v.Int(), -v.Int()))
+	case v.CanUint():
+		size = v.Uint()
+	}
+	digits := bits.Len64(size) - bits.TrailingZeros64(size)
+	if digits > 53 || single && digits > 24 {
+		return errRounded
+	}
+	return nil
 }
 
 // checkText refuses a string that other readers of Avro would change or fail at.

@@ -28,6 +28,8 @@ type jsonField struct {
 	Spelling
 	shape *jsonShape
 	omits bool
+	// inText is set for a number or a boolean with the tag option string, for which "null" is null too.
+	inText bool
 }
 
 // RefusesJSONNull reports whether a type needs a value, and has no method that decides on null itself.
@@ -62,8 +64,9 @@ func jsonShapeOf(t reflect.Type, known map[reflect.Type]*jsonShape) *jsonShape {
 		s.element = jsonShapeOf(t.Elem(), known)
 	case KindOf(t) == Struct:
 		for _, m := range JSONMembers(t) {
-			omits := Omits(m.Tag.Get("json"))
-			s.fields = append(s.fields, jsonField{m, SpellingInJSON(m), jsonShapeOf(m.Type, known), omits})
+			tag, shape := m.Tag.Get("json"), jsonShapeOf(m.Type, known)
+			inText := RefusesJSONNull(m.Type) && slices.Contains(strings.Split(tag, ",")[1:], "string")
+			s.fields = append(s.fields, jsonField{m, SpellingInJSON(m), shape, Omits(tag), inText})
 		}
 	}
 	return s
@@ -234,6 +237,9 @@ func (w *jsonWalk) field(f *jsonField) error {
 	shape := f.shape
 	if f.omits && w.next() == 'n' {
 		shape = nil
+	}
+	if f.inText && !f.omits && w.next() == '"' && bytes.HasPrefix(w.text[w.at:], []byte(`"null"`)) {
+		return within("."+f.Key, NullError(f.Type))
 	}
 	if err := w.value(shape); err != nil {
 		return within("."+f.Key, err)

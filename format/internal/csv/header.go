@@ -9,6 +9,9 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/askback/askback/internal/base/failure"
+	"github.com/askback/askback/internal/base/withhold"
 )
 
 // The header is one of the first maxAbove rows that are not empty, and begins within maxRecord
@@ -254,9 +257,10 @@ func (d *Decoder) noHeader(c *candidate) error {
 	case c.names == nil:
 		return fmt.Errorf("the header %s has a stray quote: remove it", show(c.line))
 	case c.found == 0:
-		return fmt.Errorf("no header with the columns %s in the first %d rows, which have %s: name the columns in tags, "+
-			"such as `csv:\"Order no.\"`; give format.Columns if the file has no header, or format.Separator",
-			list(missing), maxAbove, list(c.names))
+		const text = "no header with the columns %s in the first %d rows, which have %s: name the columns in tags, " +
+			"such as `csv:\"Order no.\"`; give format.Columns if the file has no header, or format.Separator"
+		whole := fmt.Errorf(text, list(missing), maxAbove, list(c.names)) // the row may be a record
+		return failure.Redacted(whole, fmt.Sprintf(text, list(missing), maxAbove, "other cells "+withhold.NoValues+")"))
 	}
 	return fmt.Errorf("no column %s: the header has %s: name the column in the field's tag, such as `csv:\"Order no.\"`, "+
 		"or let it be missing with `csv:\",optional\"`", list(missing), list(c.names[:named(c.names)]))

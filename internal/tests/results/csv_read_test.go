@@ -151,7 +151,7 @@ func TestCSVBadFiles(t *testing.T) {
 	expect[struct{ A, B, C int }](t, "a,b,c\nb,a,x\n1,2,3\n", nil, "[]", "file: a second header")
 	for text, want := range map[string]string{
 		"Sales\nshop name;total;day\nA;1;2\n":             `file: no column "Amount": the header has "shop name", "total", "day" … optional`,
-		"A,1\nB,2\n":                                      `no header with the columns "ShopName", "Amount" … "A", "1" … format.Columns`,
+		"A,1\nB,2\n":                                      `no header with the columns "ShopName", "Amount" … withheld … format.Columns`,
 		"shop name,amount,Amount\n":                       `columns 2 and 3, "amount" and "Amount"`,
 		"A,1.234\nshop name,amount\nB,2\n":                `"A,1.234" stands above the header`,
 		"s\x00h\x00o\x00p\x00\n\x00":                      "UTF-16 without a byte order mark",

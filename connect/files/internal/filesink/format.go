@@ -26,7 +26,13 @@ type formatter[V any] func(dst []byte, v V) ([]byte, error)
 func formatterOf[T any](o *Options) (formatter[T], error) {
 	switch f, fits := o.format.(func([]byte, T) []byte); {
 	case fits:
-		return func(dst []byte, v T) ([]byte, error) { return f(dst, v), nil }, nil
+		return func(dst []byte, v T) ([]byte, error) {
+			line := f(dst, v)
+			if o.rules.RefusesRisks() && bytes.IndexByte(line, '\n') >= 0 {
+				return line, errLineBreak
+			}
+			return line, nil
+		}, nil
 	case o.format != nil:
 		return nil, fmt.Errorf("Format was given a %T, and the values of this sink are of type %v: give it a func([]byte, %[2]v) []byte",
 			o.format, reflect.TypeFor[T]())
