@@ -126,12 +126,13 @@ func (e *endpoint) disguisesFailure(response *http.Response, text []byte) bool {
 
 func statusText(status int) string { return fmt.Sprint(status, " ", http.StatusText(status)) }
 
-// failureFields are how Elasticsearch and Slack report a failure.
+// failureFields are how Elasticsearch, GraphQL and Slack report a failure.
 var failureFields = []struct {
-	name, value string
+	name, value string // how the value begins, without white space
 	anywhere    *regexp.Regexp
 }{
 	{"errors", "true", regexp.MustCompile(`"errors"\s*:\s*true`)},
+	{"errors", "[{", regexp.MustCompile(`"errors"\s*:\s*\[\s*\{`)},
 	{"ok", "false", regexp.MustCompile(`"ok"\s*:\s*false`)},
 }
 
@@ -151,7 +152,7 @@ func (e *endpoint) unreadFailure(text []byte, values []Value) error {
 	return nil
 }
 
-// hasField reports whether a JSON object, which may be cut off, has a field with a value at its top level.
+// hasField reports whether a JSON object, which may be cut off, has a top-level field whose value begins so.
 func hasField(text []byte, name, value string) bool {
 	d := json.NewDecoder(bytes.NewReader(text))
 	if open, _ := d.Token(); open != json.Delim('{') {
@@ -163,7 +164,7 @@ func hasField(text []byte, name, value string) bool {
 		if err != nil || d.Decode(&has) != nil {
 			return false
 		}
-		if key == name && string(has) == value {
+		if key == name && strings.HasPrefix(strings.Join(strings.Fields(string(has)), ""), value) {
 			return true
 		}
 	}

@@ -220,6 +220,8 @@ func TestFailureInAnUnreadAnswerFails(t *testing.T) {
 		`{"items":[{}],"errors":true}`:        true,
 		`{"errors":true,"items":[{"ind`:       true,
 		`{"ok": false}`:                       true,
+		`{"errors": [ {"message":"no"}]}`:     true,
+		`{"errors":[]}`:                       false,
 		`{"errors":false}`:                    false,
 		`{"echo":{"ok":false}}`:               false,
 	} {
