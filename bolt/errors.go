@@ -72,11 +72,15 @@ func (e *TupleError) Unwrap() error { return e.Err }
 type PanicError struct {
 	Alias msgid.Alias
 	Value any    // of panic
-	Stack []byte // of the goroutine, as debug.Stack formats it
+	Stack []byte // of the goroutine, as debug.Stack formats it; nil if the runtime has panicked to reject a value
 }
 
-// Error returns the panic's value, the innermost frame of the program's own code, and the stack.
+// Error returns the panic's value, the innermost frame of the program's own code, and the stack. Without a stack it
+// returns only the value.
 func (e *PanicError) Error() string {
+	if e.Stack == nil {
+		return fmt.Sprint(e.Value)
+	}
 	return fmt.Sprintf("task %v panicked: %v\n%s", e.Alias, e.Value, stack.UserFirst(e.Stack))
 }
 

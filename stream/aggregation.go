@@ -81,6 +81,9 @@ func finite[N Number](n N) bool { return math.Abs(float64(n)) <= math.MaxFloat64
 // An overflow is the error of a sum of type N.
 type overflow[N Number] struct{}
 
+// Rejects implements guard.Rejection.
+func (overflow[N]) Rejects() {}
+
 func (overflow[N]) Error() string {
 	return fmt.Sprintf("overflow: the sum does not fit into %T: have the function of Sum return a wider type, "+
 		"or add values of decimal.Decimal with Fold, and convert the stored sums with stream.Convert", N(0))

@@ -45,7 +45,7 @@ func FailureOf(alias msgid.Alias, err error) *Failure {
 		}
 	}
 	f.Cause = near + OneLine(err)
-	if p := (*bolt.PanicError)(nil); errors.As(err, &p) {
+	if p := (*bolt.PanicError)(nil); errors.As(err, &p) && p.Stack != nil {
 		value := withhold.Passwords(fmt.Sprint(p.Value))
 		f.Cause = Shorten(fmt.Sprintf("%spanic: %s\n%s", near, value, stack.UserFirst(p.Stack)), maxCause)
 	}

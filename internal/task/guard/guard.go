@@ -12,10 +12,21 @@ import (
 	"github.com/askback/askback/msgid"
 )
 
+// A Rejection is the value of a panic by which the library rejects a value where it cannot return an error. Its text
+// says all, so it is reported without a stack.
+type Rejection interface {
+	error
+	Rejects()
+}
+
 // Call calls f, and returns a panic of it as a *bolt.PanicError of the task.
 func Call(task msgid.Alias, f func() error) (err error) {
 	defer func() {
-		if v := recover(); v != nil {
+		switch v := recover().(type) {
+		case nil:
+		case Rejection:
+			err = &bolt.PanicError{Alias: task, Value: v}
+		default:
 			err = &bolt.PanicError{Alias: task, Value: v, Stack: debug.Stack()}
 		}
 	}()

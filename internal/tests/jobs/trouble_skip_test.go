@@ -149,3 +149,23 @@ func TestNoSkipOfAPermanentError(t *testing.T) {
 		t.Errorf("the failure offers %s", name)
 	}
 }
+
+// The error has no stack, and its name skips the value that does not fit.
+func TestSkipOverflow(t *testing.T) {
+	t.Parallel()
+	j := newJob(t)
+	sums := func() *stream.Topology {
+		top := stream.New("job")
+		in := stream.AssignTime(from(j, top, "in", sales("a", 1, 50, 51, 2, 120)...), "clock", sale.at, time.Minute)
+		minutes := stream.Window(stream.KeyBy(in, sale.shop), stream.Tumbling(time.Minute)).DropLate()
+		to(j, windows(stream.AggregateWindow(minutes, "sum", stream.Sum(func(s sale) int64 { return s.Sec << 57 }))))
+		return top
+	}
+	err := j.run(sums())
+	name := skipOf(t, err)
+	if text := err.Error(); !strings.Contains(text, "does not fit into int64") || strings.Contains(text, "panic") {
+		t.Errorf("want a plain failure: %v", err)
+	}
+	j.must(sums(), askback.WithSkip(name))
+	j.want(fmt.Sprint("a 0 ", int64(53)<<57))
+}
