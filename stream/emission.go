@@ -22,27 +22,9 @@ func (c *compiler) checkEmission(n *node) {
 		return
 	}
 	from := n.endlessSource()
-	if from == nil || !c.t.feedsSink(n.outputs[0]) {
-		return
+	if from != nil && c.t.feedsSink(n.outputs[0]) {
+		c.refuse(n, "it emits its results when its input ends, and source %q never ends: %s", from.name, remedy)
 	}
-	const never = "it emits its results when its input ends, and source %q never ends: %s"
-	if c.t.isTrial() {
-		c.warn(n, never, from.name, remedy)
-		return
-	}
-	c.refuse(n, never, from.name, remedy)
-}
-
-// A synthetic source generates its values, as Generate and Slice do.
-type synthetic interface{ generates() }
-
-// isTrial reports whether the job has no connector: it generates all of its values, and ends only in ForEach. Such a
-// job may be run just for its state or its load.
-func (t *Topology) isTrial() bool {
-	return !slices.ContainsFunc(t.nodes, func(n *node) bool {
-		_, generates := n.from.(synthetic)
-		return n.kind == source && !generates || n.kind == sink && !n.plain
-	})
 }
 
 // endlessSource returns a source before the step that is known never to end; nil if there is none.
@@ -64,9 +46,10 @@ func (n *node) endless() bool {
 	return tells && s.Endless()
 }
 
-// feedsSink reports whether a path leads from an output to a sink.
+// feedsSink reports whether a path leads from an output to a sink. ForEach does not count: a job that runs just for its
+// state may end in one.
 func (t *Topology) feedsSink(o *output) bool {
 	return slices.ContainsFunc(t.nodes, func(last *node) bool {
-		return last.kind == sink && slices.ContainsFunc(append(last.ancestors(), last), o.leadsTo)
+		return last.kind == sink && !last.plain && slices.ContainsFunc(append(last.ancestors(), last), o.leadsTo)
 	})
 }

@@ -67,7 +67,7 @@ type Entry[K, V any] struct {
 
 // Count counts the values of each key. It emits the totals when its input has ended, in the order in which the keys came
 // first; with Every it emits changed totals meanwhile. With Running it emits a total for each value instead.
-// A job is refused if a sink would wait for the end of a source that never ends.
+// A job is refused if a sink other than ForEach would wait for the end of a source that never ends.
 func (k Keyed[K, T]) Count(name string) Stream[Entry[K, int64]] {
 	return streamOf[Entry[K, int64]](k.g.fold(name, meaning.Count, fold.Count(), operator.TypeOf[T](), operator.TypeOf[Entry[K, int64]](), true))
 }

@@ -149,23 +149,13 @@ func TestFoldThatNeverEmitsIsRefused(t *testing.T) {
 	}
 }
 
-// A job without connectors may run just for its state.
-func TestTrialOfAFoldThatNeverEmitsRuns(t *testing.T) {
-	type connector struct{ endlessNumbers }
-	generator := stream.Generate(0, func(n int64) int64 { return n })
-	for from, refused := range map[stream.Source[int64]]bool{generator: false, connector{generator}: true} {
-		top := stream.New("t")
-		counts := byThree(stream.From(top, "in", from)).Count("count")
-		stream.ForEach(counts, "out", func(context.Context, stream.Entry[int64, int64]) error { return nil })
-		plan := must.Get(top.Builder().Build())
-		warns := strings.Contains(fmt.Sprint(plan.Warnings()), "never ends")
-		if (plan.Refusal() != nil) != refused || warns == refused {
-			t.Errorf("%T: refusal %v, warnings %q", from, plan.Refusal(), plan.Warnings())
-		}
+// A job may run just for its state.
+func TestForEachWaitsForNoFold(t *testing.T) {
+	top := stream.New("t")
+	counts := byThree(stream.From(top, "in", stream.Generate(0, func(n int64) int64 { return n }))).Count("count")
+	stream.ForEach(counts, "out", func(context.Context, stream.Entry[int64, int64]) error { return nil })
+	plan := must.Get(top.Builder().Build())
+	if plan.Refusal() != nil || len(plan.Warnings()) > 0 {
+		t.Errorf("refusal %v, warnings %q", plan.Refusal(), plan.Warnings())
 	}
-}
-
-type endlessNumbers interface {
-	stream.Source[int64]
-	Endless() bool
 }
