@@ -112,7 +112,11 @@ func (x *Instance) Resume(description []byte, keep []string, inFiles bool) (*Res
 		s, old := x.steps[i], steps[i].Step
 		old.Tables, old.Meaning = d.Tables, d.Meaning
 		was, choices := &savepoint.Manifest{Steps: []savepoint.Step{old}}, savepoint.Choices{Keep: keep}
-		r.Changes = append(r.Changes, savepoint.CompareSome(was, steps, choices)...)
+		changes := savepoint.CompareSome(was, steps, choices)
+		if slices.ContainsFunc(changes, savepoint.Change.RefusesKeys) {
+			s.disputed = d.Meaning.Samples
+		}
+		r.Changes = append(r.Changes, changes...)
 		x.Recall(was, &choices)
 		for _, t := range x.tables(s) {
 			if s.rerouted && t.tracked() {

@@ -111,6 +111,7 @@ type step struct {
 	samplers []*Sampler
 	tags     map[string][]string // of the tables that it imports
 	rerouted bool                // its values come by other keys than those of its state did; see Recall
+	disputed []savepoint.Samples // those of its snapshot, if its key functions contradict them
 }
 
 func (o *Operator) newInstance() *Instance {

@@ -207,7 +207,11 @@ func (s *step) judge(samples savepoint.Samples) savepoint.Verdict {
 	return verdict
 }
 
+// samples returns those to store. Disputed ones stay, so that the next program is compared with them too.
 func (s *step) samples() (all []savepoint.Samples) {
+	if s.disputed != nil {
+		return s.disputed
+	}
 	for _, p := range s.samplers {
 		own := p.fresh
 		if own.Add(p.inherited.Values...); len(own.Values) > 0 {

@@ -57,3 +57,24 @@ func TestNewSourceAfterTheEndOfInput(t *testing.T) {
 		}
 	}
 }
+
+// A change that cannot be judged moves the state, and is stated as a fact.
+func TestUnprovableChangesMoveTheState(t *testing.T) {
+	step := func(kind meaning.Kind, table string, m Meaning) Step {
+		return Step{Name: "s", Tasks: 2, Settings: meaning.Step{Kind: kind}, Tables: []Table{{Name: table}}, Meaning: m}
+	}
+	grouped := func(how string) Step {
+		return step("", "Snapshot()", Meaning{Inputs: []Input{{From: "in", Grouping: how}}})
+	}
+	sampled := step(meaning.Count, "counts", Meaning{Samples: []Samples{{}}})
+	for want, steps := range map[string][2]Step{
+		"with another input": {sampled, sampled},
+		`the grouping of its input in was "Global" and is "All" now`: {grouped("Global"), grouped("All")},
+	} {
+		now := Declared{Step: steps[1], Keys: func(Samples) Verdict { return UnknownKeys }}
+		got := Compare(&Manifest{Steps: steps[:1]}, []Declared{now}, Choices{})
+		if len(got) != 1 || got[0] != (Change{"s", Kept, want}) || got.Plain() {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

@@ -132,6 +132,14 @@ func (c *comparison) takes(old *Step, s *Declared, is func(*Table) bool) bool {
 	})
 }
 
+// Rekeyed is the reason to refuse the state of a step whose samples have OtherKeys.
+const Rekeyed = "its key function gives earlier values other keys than it did, so it would not find their state"
+
+// RefusesKeys reports whether the change is a refusal for that reason.
+func (c Change) RefusesKeys() bool {
+	return c.Action == Refused && strings.HasPrefix(c.Detail, Rekeyed)
+}
+
 func (c *comparison) compareKeys(old *Step, s *Declared) {
 	matters := c.takes(old, s, func(t *Table) bool {
 		switch s.Settings.Kind {
@@ -148,9 +156,9 @@ func (c *comparison) compareKeys(old *Step, s *Declared) {
 	for _, samples := range old.Meaning.Samples {
 		switch v := s.Keys(samples); {
 		case v == OtherKeys && len(s.Settings.Keys) >= len(old.Settings.Keys): // else their input may be gone
-			c.misread(old, s, "its key function gives earlier values other keys than it did, so it would not find their state")
-		case v != SameKeys:
-			c.note(s.owner(), Kept, "its input has changed, so make sure that KeyBy computes the same keys")
+			c.misread(old, s, Rekeyed)
+		case v != SameKeys: // The state moves, and leaves behind the samples that cannot be compared.
+			c.note(s.owner(), Kept, "with another input")
 		}
 	}
 }
@@ -178,11 +186,10 @@ func (c *comparison) compareGroupings(old *Step, s *Declared) {
 		return
 	}
 	for _, reason := range old.Meaning.Regrouped(&s.Meaning) {
-		reason += ", so tuples would come to other tasks than their state"
 		if c.takes(old, s, (*Table).isRaw) {
-			c.misread(old, s, reason)
+			c.misread(old, s, reason+", so tuples would come to other tasks than their state")
 		} else if c.takes(old, s, func(t *Table) bool { return t.Name == "Snapshot()" }) { // which need not go by key
-			c.note(s.Name, Kept, "although %s", reason)
+			c.note(s.Name, Kept, "%s", reason)
 		}
 	}
 }

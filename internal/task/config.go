@@ -40,6 +40,8 @@ type Config struct {
 	OnGone func(text string)
 	// OnWarning is told what a step runs with, but hardly as its author means it to. Default: Log has it.
 	OnWarning func(step, text string)
+	// OnInfo is told what a restore makes of a step's state. Default: Log has it.
+	OnInfo func(step, text string)
 
 	// Deploy returns a number that is the same for all tasks, and changes when their functions may have. Default: 0.
 	Deploy func() uint64

@@ -212,6 +212,9 @@ func (c *Core) answered(a Answer) {
 func (c *Core) Work() (busy bool) {
 	if c.toPark() {
 		c.heed()
+	} else if c.snapshots.rekeyed != nil {
+		c.fail(c.snapshots.rekeyed)
+		return false
 	}
 	if c.phase.passed() {
 		c.handle(recovery.Event{Kind: recovery.Passed})

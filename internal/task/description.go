@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/checkpoint"
 	"github.com/askback/askback/internal/keyed/changelog"
 	"github.com/askback/askback/internal/savepoint"
@@ -49,9 +50,13 @@ func (d *snapshots) restoreDescribed(h *checkpoint.History, own []byte, keyed []
 		return d.restoreKeyed(h, keyed)
 	}
 	inFiles := changelog.Is(keyed[0])
-	r, err := d.op.typed.Resume(text, d.kept(), inFiles)
+	r, err := d.op.typed.Resume(text, d.cfg.Keep, inFiles)
 	if err != nil {
 		return fmt.Errorf("%w: its description: %w", ErrSnapshot, err)
+	}
+	if i := slices.IndexFunc(r.Changes, savepoint.Change.RefusesKeys); i >= 0 && d.phase.orders().Doubt.Remedy == "" {
+		d.rekeyed = rekeyedError(r.Changes[i].Step)
+		r.Changes = slices.DeleteFunc(r.Changes, savepoint.Change.RefusesKeys)
 	}
 	if err := r.Changes.Err(); err != nil {
 		return fmt.Errorf("%w: %w\nthe earlier program can go on from this log; for --drop-state or a savepoint, run it with --drain first, "+
@@ -74,22 +79,28 @@ func (d *snapshots) restoreDescribed(h *checkpoint.History, own []byte, keyed []
 	d.outdated = !r.Changes.Plain()
 	for _, c := range r.Changes {
 		if c.Detail != "" && (c.Action == savepoint.Kept || d.cfg.Task.Alias.Index == 0) { // each task has its own samples
-			d.warn(c.Step, fmt.Sprintf("state %s: %s", c.Action, c.Detail))
+			d.inform(c.Step, fmt.Sprintf("state %s: %s", c.Action, c.Detail))
 		}
 	}
 	return nil
 }
 
-// kept returns the steps whose state is kept whatever it means now. In a job that runs these are
-// all: the program is the same, so there is no earlier one to go back to.
-func (d *snapshots) kept() []string {
-	keep := slices.Clone(d.cfg.Keep)
-	if o := d.phase.orders(); o.Doubt.Remedy == "" && o.Quiesce == 0 {
-		for _, s := range d.op.typed.Outline(1) {
-			keep = append(keep, s.Name, strings.TrimSuffix(s.Name, savepoint.CombineSuffix))
-		}
+// rekeyedError is the failure of a task whose key function contradicts the samples of its own program. There is no
+// earlier program that could save the state. So the task is restored, and fails only when it would work without being
+// parked.
+func rekeyedError(step string) error {
+	return bolt.Permanent(fmt.Errorf("step %q: %s: a key must follow from the value alone; if the corrected function "+
+		"does not give the earlier keys, start it, or upgrade to it, with --keep-state %[1]s or --drop-state %[1]s",
+		step, savepoint.Rekeyed))
+}
+
+// inform implements Config.OnInfo.
+func (l *loop) inform(step, text string) {
+	if l.cfg.OnInfo != nil {
+		l.cfg.OnInfo(step, text)
+	} else {
+		l.cfg.Log.Info(step + ": " + text)
 	}
-	return keep
 }
 
 // warn implements Config.OnWarning.

@@ -28,7 +28,8 @@ type snapshots struct {
 	fileEnv  FileEnv // nil unless env is one
 	writer   uint64  // see checkpoint.History
 	promoted bool
-	outdated bool // the snapshot that it began with describes the state of another program
+	outdated bool  // the snapshot that it began with describes the state of another program
+	rekeyed  error // see rekeyedError
 
 	era       int      // of the log; see LogWriter
 	capture   *capture // the snapshot under way

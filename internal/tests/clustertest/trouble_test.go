@@ -26,6 +26,7 @@ func TestTrouble(t *testing.T) {
 	all := map[string]func(*patient){
 		"rollback": (*patient).rolledBack, "saved": (*patient).saved, "resumed": (*patient).resumed,
 		"down": (*patient).sinkDown, "exits": (*patient).exits, "skipped": (*patient).skipped,
+		"rekeyed": (*patient).rekeyed,
 	}
 	if nightly.Pick(false, true) { // a call counts as hung after 10 s
 		all["hangs"] = (*patient).hangs
@@ -88,6 +89,15 @@ func (p *patient) resumed() {
 	p.fails()
 	p.refused("a negative amount", p.with("error,again", "submit", "--name", p.name, "--resume")...)
 	p.do("in flight", p.upgrade("check", "--parallel", "accounts=3")...)
+}
+
+// rekeyed: tasks whose key function contradicts their snapshots fail, and can be parked for an upgrade.
+func (p *patient) rekeyed() {
+	p.begin("", "1")
+	p.refused("other keys", p.with("rekeyed", "submit", "--name", p.name, "--resume")...)
+	p.fails()
+	p.refused(`cannot take the state of "accounts"`, p.upgrade("rekeyed,check", "--parallel", "accounts=1")...)
+	p.do("although", p.upgrade("rekeyed,check", "--parallel", "accounts=1", "--keep-state", "accounts")...)
 }
 
 // skipped: a task that was parked for a question goes on in its own instance.

@@ -6,10 +6,13 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/askback/askback"
+	"github.com/askback/askback/faults"
+	"github.com/askback/askback/internal/local"
 	"github.com/askback/askback/stream"
 	"github.com/askback/askback/topology"
 )
@@ -221,6 +224,93 @@ func TestOtherKeyFunction(t *testing.T) {
 			})
 		})
 	}
+}
+
+// killOnce has the next run call before and kill all tasks, when it has read its input. It lasts until they are back.
+func (j *job) killOnce(before func()) []askback.Option {
+	var control atomic.Pointer[faults.Controller]
+	var killed, back atomic.Bool
+	read := j.feeds[0]
+	j.until = back.Load
+	watch := askback.OnProgress(func(p askback.Progress) {
+		running, restarted := read.Load(), true
+		for _, t := range p.Tasks {
+			running = running && t.State == askback.Running
+			restarted = restarted && t.Restarts > 0
+		}
+		back.Store(running && restarted)
+		if running && !killed.Swap(true) {
+			before()
+			for _, t := range p.Tasks {
+				control.Load().Kill(t.Alias)
+			}
+		}
+	})
+	return []askback.Option{watch, faults.Control(control.Store)}
+}
+
+func upperShop(s sale) string { return strings.ToUpper(s.Shop) }
+
+// The job fails, stays failed while the function is the same, and each remedy works.
+func TestKeyFunctionThatIsNotDeterministic(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		key  func(sale) string
+		flag askback.Option
+		want string
+	}{
+		"the earlier keys": {sale.shop, nil, "s%d 2"},
+		"kept":             {upperShop, askback.WithKeepState("keep"), "s%d 1"},
+		"dropped":          {upperShop, askback.WithDropState("keep"), "s%d 1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			j := newJob(t)
+			j.must(keyed(j, 1, 2, sale.shop))
+			var changed atomic.Bool
+			top := keyed(j, 1, 2, func(s sale) string {
+				if changed.Load() {
+					return upperShop(s)
+				}
+				return s.Shop
+			})
+			options := j.killOnce(func() { changed.Store(true) })
+			j.until = func() bool { return false }
+			err := j.run(top, options...)
+			if !errors.Is(err, local.ErrSaved) || !strings.Contains(err.Error(), "follow from the value alone") {
+				t.Fatalf("got %v, want a failure that saves the state", err)
+			}
+			j.refuses("--keep-state keep", keyed(j, 2, 2, upperShop))
+			j.must(keyed(j, 2, 2, c.key), c.flag)
+			j.want(eight(c.want)...)
+		})
+	}
+}
+
+// A start that keeps the state of other keys survives its restarts, and does not warn.
+func TestKeptStateSurvivesRestarts(t *testing.T) {
+	t.Parallel()
+	eitherStop(t, func(j *job, first func(topology.Topology)) {
+		first(keyed(j, 1, 2, sale.shop))
+		top := keyed(j, 2, 2, upperShop)
+		j.must(top, append(j.killOnce(func() {}), askback.WithKeepState("keep"), j.noWarning())...)
+	})
+}
+
+// noWarning fails the test if a run warns.
+func (j *job) noWarning() askback.Option {
+	return askback.OnEvent(func(e askback.Event) {
+		if errors.Is(e.Err, local.ErrWarning) {
+			j.Errorf("warning: %v", e)
+		}
+	})
+}
+
+func TestUndrainedConvertDoesNotWarn(t *testing.T) {
+	t.Parallel()
+	j := newJob(t)
+	j.crash(typed(j, false, 1, func(v *netOnly) { v.Net = 100 }))
+	j.must(taxed(j, false, 2, nil), j.noWarning())
 }
 
 func TestSamplesOutliveRunsWithoutInput(t *testing.T) {

@@ -9,6 +9,7 @@
 //	audit                      a second sink, which is down while DIR/down exists
 //	stub                       that sink is never down
 //	check                      one more step before the accounts
+//	rekeyed                    the accounts come under other keys
 //	webhook                    the numbers are posted to 127.0.0.1:9090, as {"N":1}
 package main
 
@@ -38,6 +39,13 @@ func has(word string) bool { return strings.Contains(*with, word) }
 
 func account(n int64) int64 { return max(n, -n) % 7 }
 
+func key(n int64) int64 {
+	if has("rekeyed") {
+		return account(n) + 7
+	}
+	return account(n)
+}
+
 func main() {
 	flag.Parse()
 	t := stream.New("faulty")
@@ -53,7 +61,7 @@ func main() {
 		in = stream.Filter(in, "check", func(n int64) bool { return n != 0 })
 	}
 	lines := stream.Process("accounts", func() *accounts { return new(accounts) },
-		stream.OnKeyed(stream.KeyBy(in, account), (*accounts).take)).Parallel(2)
+		stream.OnKeyed(stream.KeyBy(in, key), (*accounts).take)).Parallel(2)
 	if has("audit") {
 		stream.To(lines.Global(), "audit", audit{})
 	}
