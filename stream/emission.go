@@ -22,7 +22,7 @@ func (c *compiler) checkEmission(n *node) {
 		return
 	}
 	from := n.endlessSource()
-	if from != nil && c.t.feedsSink(n.outputs[0]) {
+	if from != nil && c.t.awaits(n.outputs[0], from) {
 		c.refuse(n, "it emits its results when its input ends, and source %q never ends: %s", from.name, remedy)
 	}
 }
@@ -46,10 +46,15 @@ func (n *node) endless() bool {
 	return tells && s.Endless()
 }
 
-// feedsSink reports whether a path leads from an output to a sink. ForEach does not count: a job that runs just for its
-// state may end in one.
-func (t *Topology) feedsSink(o *output) bool {
+// A synthetic source generates its values.
+type synthetic interface{ generates() }
+
+// awaits reports whether a sink waits for an output that stems from a source. ForEach does not if that source is
+// synthetic: such a job is a load or a test, and may run just for its state.
+func (t *Topology) awaits(o *output, source *node) bool {
+	_, generated := source.from.(synthetic)
 	return slices.ContainsFunc(t.nodes, func(last *node) bool {
-		return last.kind == sink && !last.plain && slices.ContainsFunc(append(last.ancestors(), last), o.leadsTo)
+		waits := last.kind == sink && !(last.plain && generated)
+		return waits && slices.ContainsFunc(append(last.ancestors(), last), o.leadsTo)
 	})
 }

@@ -44,6 +44,8 @@ func (g *Generator[T]) Rate(perSecond float64) *Generator[T] {
 // Endless reports whether the source never ends; see Source.
 func (g *Generator[T]) Endless() bool { return g.n == 0 && !g.none }
 
+func (*Generator[T]) generates() {}
+
 // A valueHolder is a source that may keep the values which it has emitted.
 type valueHolder interface{ holdsValues() bool }
 

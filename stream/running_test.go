@@ -149,13 +149,21 @@ func TestFoldThatNeverEmitsIsRefused(t *testing.T) {
 	}
 }
 
-// A job may run just for its state.
-func TestForEachWaitsForNoFold(t *testing.T) {
-	top := stream.New("t")
-	counts := byThree(stream.From(top, "in", stream.Generate(0, func(n int64) int64 { return n }))).Count("count")
-	stream.ForEach(counts, "out", func(context.Context, stream.Entry[int64, int64]) error { return nil })
-	plan := must.Get(top.Builder().Build())
-	if plan.Refusal() != nil || len(plan.Warnings()) > 0 {
-		t.Errorf("refusal %v, warnings %q", plan.Refusal(), plan.Warnings())
+// unending hides that a source is a generator.
+type unending struct{ stream.Source[int64] }
+
+func (unending) Endless() bool { return true }
+
+// Only a job that generates its input may run just for its state.
+func TestForEachWaitsForAFold(t *testing.T) {
+	numbers := stream.Generate(0, func(n int64) int64 { return n })
+	for refused, source := range map[bool]stream.Source[int64]{false: numbers, true: unending{numbers}} {
+		top := stream.New("t")
+		counts := byThree(stream.From(top, "in", source)).Count("count")
+		stream.ForEach(counts, "out", func(context.Context, stream.Entry[int64, int64]) error { return nil })
+		plan := must.Get(top.Builder().Build())
+		if (plan.Refusal() != nil) != refused || len(plan.Warnings()) > 0 {
+			t.Errorf("%T: refusal %v, warnings %q", source, plan.Refusal(), plan.Warnings())
+		}
 	}
 }
