@@ -272,7 +272,7 @@ func (d *jsonReader) decode(ctx context.Context, record []byte, v any) error {
 	}
 	if len(d.wrappers) > 0 {
 		if !json.Valid(text) {
-			return jsonExplain(text, skipped, json.Unmarshal(text, new(any)), nil)
+			return jsonExplain(ctx, text, skipped, json.Unmarshal(text, new(any)), nil)
 		}
 		from, to, err := d.unwrap(text)
 		if err != nil {
@@ -303,7 +303,7 @@ func (d *jsonReader) decode(ctx context.Context, record []byte, v any) error {
 		return d.check(ctx, text, into)
 	}
 	into.SetZero()
-	return jsonExplain(text, skipped, err, func(part []byte) error {
+	return jsonExplain(ctx, text, skipped, err, func(part []byte) error {
 		return d.standard(part, reflect.New(reflect.TypeOf(v).Elem()).Interface())
 	})
 }

@@ -2,6 +2,7 @@ package format
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/askback/askback/internal/stored/rules"
 )
 
 // A jsonError is an error of encoding/json with its place.
@@ -43,7 +46,7 @@ func jsonClip(s string) string {
 //
 // Package encoding/json gives no place for an unknown field or for the error of an Unmarshaler, such
 // as a time's. So we search for the shortest beginning of the text that fails in the same way.
-func jsonExplain(text []byte, skipped int, err error, decode func([]byte) error) error {
+func jsonExplain(ctx context.Context, text []byte, skipped int, err error, decode func([]byte) error) error {
 	var syntax *json.SyntaxError
 	if errors.As(err, &syntax) && !json.Valid(text) {
 		at := min(max(int(syntax.Offset), 1), len(text))
@@ -69,11 +72,11 @@ func jsonExplain(text []byte, skipped int, err error, decode func([]byte) error)
 		return got != nil && got.Error() == want
 	})
 	field, start, _ := jsonPlace(text[:ends[n]])
-	return &jsonError{field, skipped + start + 1, err, jsonRemedy(err, text[start:ends[n]])}
+	return &jsonError{field, skipped + start + 1, err, jsonRemedy(ctx, err, text[start:ends[n]])}
 }
 
 // jsonRemedy names the remedy for the usual values that do not fit their field.
-func jsonRemedy(err error, value []byte) string {
+func jsonRemedy(ctx context.Context, err error, value []byte) string {
 	if _, ok := errors.AsType[*time.ParseError](err); ok || strings.HasPrefix(err.Error(), "Time.UnmarshalJSON") {
 		return " (a time.Time needs RFC 3339, such as \"2026-03-04T05:06:07+01:00\": " +
 			"read another form into a string or a number)"
@@ -84,6 +87,10 @@ func jsonRemedy(err error, value []byte) string {
 	}
 	if _, bad := strconv.ParseFloat(strings.Trim(string(value), "\" \t\r\n"), 64); bad == nil && wrong.Value == "string" {
 		return " (read a number in quotes into a json.Number, or add the tag option \",string\")"
+	}
+	hasPoint := strings.HasPrefix(wrong.Value, "number") && bytes.ContainsAny(value, ".eE")
+	if hasPoint && wrong.Type.Kind() < reflect.Float32 && rules.FromContext(ctx).JSONHintsAtPoints() {
+		return " (it has a decimal point or an exponent: read it into a float64 or a json.Number)"
 	}
 	return ""
 }

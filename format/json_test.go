@@ -46,6 +46,9 @@ func TestJSONErrorsNameFieldAndByte(t *testing.T) {
 		`{"shop":"[[[[","x":[[[[1]]]]}`:            `byte 23: objects and arrays are nested more than 4 deep: raise the limit with format.JSONMaxDepth`,
 		strings.Repeat(" ", 2001):                  `the record has 2001 bytes, and the limit is 2000: raise it with format.JSONMaxBytes`,
 
+		`{"id":7.0}`: `field id, byte 7: cannot unmarshal number 7.0 into Go struct field jsonCart.id of type int ` +
+			`(it has a decimal point`,
+
 		`{"time":"` + strings.Repeat("9", 1900) + `"}`: `field time, byte 9: parsing time "999`,
 	} {
 		var v jsonCart
