@@ -6,6 +6,7 @@ import (
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/relation"
 	"github.com/askback/askback/internal/stored/meaning"
+	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/stream"
 )
 
@@ -81,8 +82,8 @@ const (
 // changed a function, the mirror is told how the new table differs from its copy.
 func To[T any](in Table[T], name string, to Mirror[T]) {
 	s := step{Name: name + "-rows", Output: operator.TypeOf[Write[T]](), Internal: true}
-	newKey := func() func([]byte, operator.Ref) ([]byte, error) {
-		keyOf := to.NewKey()
+	newKey := func(under rules.Rules) func([]byte, operator.Ref) ([]byte, error) {
+		keyOf := keyUnder(to, under)
 		return func(dst []byte, row operator.Ref) ([]byte, error) { return keyOf(dst, *operator.As[T](row)) }
 	}
 	o := relation.Output{NewKey: newKey}
@@ -118,6 +119,13 @@ func To[T any](in Table[T], name string, to Mirror[T]) {
 	stream.To(stream.Stream[Write[T]](writes.Global()), name, to)
 }
 
+func keyUnder[T any](of Mirror[T], under rules.Rules) func([]byte, T) ([]byte, error) {
+	if ruled, is := of.(relation.Ruled[T]); is {
+		return ruled.NewKeyUnder(under)
+	}
+	return of.NewKey()
+}
+
 func opOf(was, is int64) Op {
 	switch {
 	case is == 0:
@@ -130,7 +138,8 @@ func opOf(was, is int64) Op {
 
 func (h handle) output(s *step, o relation.Output, to func(next func(operator.Ref)) relation.Receiver) untyped {
 	o.Name, o.Row, s.Refusal = s.Name, h.types.Row, h.unfilled
-	s.Kind, s.Semantics, s.Inputs = meaning.TableOutput, "changes of a table", []operator.DeclaredInput{h.items(s.Name+"-keys", nil, o.Itemizer)}
+	s.Kind, s.Semantics = meaning.TableOutput, "changes of a table"
+	s.Inputs = []operator.DeclaredInput{h.hostedItems(s.Name+"-keys", nil, o.Itemizer)}
 	s.Make = func(x operator.Host) *operator.Part { return o.Part(x, to(x.Output(0).At)) }
 	s.keeps(h.types.Row)
 	return s.add()

@@ -3,6 +3,7 @@ package table
 import (
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/relation"
+	"github.com/askback/askback/internal/stored/rules"
 )
 
 // Serve keeps the rows of a table by a key, so that the program can read them with askback.Values. A table of
@@ -26,7 +27,7 @@ func (h handle) serve(name string, has bool, by *operator.Keying) untyped {
 	if by.Err != nil {
 		s.reject("%v cannot be a key: %v", by.Type, by.Err)
 	}
-	newKey := func() func([]byte, operator.Ref) ([]byte, error) {
+	newKey := func(rules.Rules) func([]byte, operator.Ref) ([]byte, error) {
 		keyer := by.Keyer()
 		return func(dst []byte, row operator.Ref) ([]byte, error) { return keyer.Append(dst, row), nil }
 	}

@@ -109,8 +109,14 @@ func (h handle) input() []operator.DeclaredInput {
 // items adds the step that prepares the table for one with state, and returns the input of that one.
 // Without a key, all items go to one task.
 func (h handle) items(name string, key *operator.Keying, itemizer func() relation.Itemizer) operator.DeclaredInput {
+	return h.hostedItems(name, key, func(operator.Host) relation.Itemizer { return itemizer() })
+}
+
+// hostedItems is items for an itemizer that depends on its task.
+func (h handle) hostedItems(name string, key *operator.Keying,
+	itemizer func(operator.Host) relation.Itemizer) operator.DeclaredInput {
 	s := step{Name: name, Inputs: h.input(), Output: operator.TypeOf[relation.Item]()}
-	s.Make = func(x operator.Host) *operator.Part { return relation.Itemize(x, h.types, itemizer()) }
+	s.Make = func(x operator.Host) *operator.Part { return relation.Itemize(x, h.types, itemizer(x)) }
 	in := operator.DeclaredInput{From: s.add(), Type: s.Output, Global: key == nil, Table: true}
 	if key != nil {
 		in.Key = key.Encoded()

@@ -29,14 +29,19 @@ func Mirror[T any](sink *Producer[T]) table.Mirror[T] { return mirror[T]{sink} }
 type mirror[T any] struct{ of *Producer[T] }
 
 // NewKey implements table.Mirror. A key is that of the record, with the id of its schema if it has one.
-func (m mirror[T]) NewKey() func([]byte, T) ([]byte, error) {
+func (m mirror[T]) NewKey() func([]byte, T) ([]byte, error) { return m.NewKeyUnder(rules.Latest) }
+
+var _ relation.Ruled[struct{}] = mirror[struct{}]{}
+
+// NewKeyUnder implements relation.Ruled.
+func (m mirror[T]) NewKeyUnder(under rules.Rules) func([]byte, T) ([]byte, error) {
 	var keys keyEncoder[T]
 	err := errMirrorKey
 	if m.of.key != nil {
-		keys, err = m.of.key(rules.Latest)
+		keys, err = m.of.key(under)
 	}
 	value := new(T)
-	ctx := context.Background()
+	ctx := rules.NewContext(context.Background(), under)
 	return func(dst []byte, row T) ([]byte, error) {
 		if *value = row; err != nil {
 			return dst, err

@@ -3,8 +3,11 @@ package kafka
 import (
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/sr/srfake"
+
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/format"
+	"github.com/askback/askback/format/avro"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/internal/testkit/must"
 )
@@ -17,6 +20,19 @@ func TestNullKeyFollowsTheRules(t *testing.T) {
 		o := must.Get(sink.open(bolt.Task{Topology: "copy", Rules: int(under)})) // it connects only when it claims
 		if r := must.Get(o.Encode(t.Context(), Record[string]{})); (r.key == nil) != null || len(r.key) > 0 {
 			t.Errorf("under rules %d the key is %#v", under, r.key)
+		}
+	}
+}
+
+// Release 0.4 has written such a key with its length.
+func TestMirrorKeyFollowsTheRules(t *testing.T) {
+	registry := srfake.New()
+	defer registry.Close()
+	keys := avro.Registered[[]byte](format.Registry{URL: registry.URL(), Subject: "out-key", Register: true}, `"bytes"`)
+	m := mirror[string]{WithKey(Sink(Config{}, format.Text(), "out"), keys, func(s string) []byte { return []byte(s) })}
+	for under, want := range map[rules.Rules]string{rules.Eighth: "\x02a", rules.Latest: "a"} {
+		if key := must.Get(m.NewKeyUnder(under)(nil, "a")); string(key[5:]) != want {
+			t.Errorf("under rules %d the key is %q", under, key)
 		}
 	}
 }

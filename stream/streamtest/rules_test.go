@@ -2,7 +2,9 @@ package streamtest
 
 import (
 	"context"
+	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"testing"
 	"time"
@@ -12,6 +14,7 @@ import (
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/stream"
+	"github.com/askback/askback/table"
 )
 
 // seconds is a source whose first task reads the numbers below a limit. The others end at once.
@@ -139,5 +142,47 @@ func TestReplayKeepsTheOrderOfTimers(t *testing.T) {
 		if got := out.Values(); slices.Index(got, "timer") != want {
 			t.Errorf("with ReplayTimersLast %v: %v, want the timer after %d values", last, got, want)
 		}
+	}
+}
+
+// A ruledMirror has other keys under the rules of release 0.4.
+type ruledMirror map[string]int
+
+func (m ruledMirror) New() stream.Writer[table.Write[int]] { return m }
+
+func (m ruledMirror) NewKey() func([]byte, int) ([]byte, error) { return m.NewKeyUnder(rules.Latest) }
+
+func (ruledMirror) NewKeyUnder(r rules.Rules) func([]byte, int) ([]byte, error) {
+	return func(dst []byte, n int) ([]byte, error) { return fmt.Append(dst, r.AvroBytesHaveLength(), n%10), nil }
+}
+
+func (m ruledMirror) Write(_ context.Context, w table.Write[int]) error {
+	switch w.Op {
+	case table.Insert, table.Update:
+		m[string(w.Key)] = w.Row
+	case table.Delete:
+		delete(m, string(w.Key))
+	}
+	return nil
+}
+
+func TestMirrorGetsNewKeysWithTheRules(t *testing.T) {
+	h, got := New(t), ruledMirror{}
+	h.rules = rules.Eighth
+	in := In[int](h, "in")
+	table.To(table.Latest(in.Stream(), "rows", func(n int) int { return n % 10 }, nil), "out", got)
+	in.Send(1, 2)
+	h.Advance(time.Second)
+	if want := (ruledMirror{"true 1": 1, "true 2": 2}); !maps.Equal(got, want) {
+		t.Errorf("under the earlier rules the mirror has %v", got)
+	}
+	h.Checkpoint()
+	h.rules = rules.Latest
+	h.Restart()
+	h.deploy-- // a run changes its rules within one deploy
+	in.Send(11)
+	h.Advance(time.Second)
+	if want := (ruledMirror{"false 1": 11, "false 2": 2}); !maps.Equal(got, want) {
+		t.Errorf("under the latest rules the mirror has %v", got)
 	}
 }

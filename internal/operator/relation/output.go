@@ -8,6 +8,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/operator"
+	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/state"
 )
 
@@ -17,7 +18,7 @@ type Output struct {
 	Row  *operator.Type
 	// NewKey returns the function that appends the key of a row, which no other row may have. If it
 	// is nil, the row is its own key, and may be there several times.
-	NewKey func() func(dst []byte, row operator.Ref) ([]byte, error)
+	NewKey func(rules.Rules) func(dst []byte, row operator.Ref) ([]byte, error)
 	// Singly has each copy of a row that is its own key told like a row with a key of its own.
 	Singly bool
 	// Repeats is that of a Mixed mirror, or nil.
@@ -28,8 +29,14 @@ type Output struct {
 	Served *operator.KeyType
 }
 
+// A Ruled mirror has keys whose encoding depends on the rules of the task.
+type Ruled[T any] interface {
+	// NewKeyUnder takes the place of NewKey.
+	NewKeyUnder(rules.Rules) func(dst []byte, row T) ([]byte, error)
+}
+
 // Itemizer returns that of one task.
-func (o Output) Itemizer() Itemizer {
+func (o Output) Itemizer(x operator.Host) Itemizer {
 	rows := newCoder(o.Row)
 	if o.NewKey == nil {
 		return func(key, data []byte, row operator.Ref) (_, _ []byte, err error) {
@@ -37,8 +44,11 @@ func (o Output) Itemizer() Itemizer {
 			return key, append(data, 0), err
 		}
 	}
-	keyOf := o.NewKey()
+	var keyOf func([]byte, operator.Ref) ([]byte, error)
 	return func(key, data []byte, row operator.Ref) (_, _ []byte, err error) {
+		if keyOf == nil { // the rules are known only once the task is prepared
+			keyOf = o.NewKey(x.Rules())
+		}
 		if key, err = keyOf(key, row); err == nil {
 			data, err = rows.append(data, row)
 		}

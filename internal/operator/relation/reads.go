@@ -111,7 +111,7 @@ func (s *outputting) hasOwnKeys() bool {
 	if s.keysChecked {
 		return s.keysFit
 	}
-	keyOf, rows := s.NewKey(), s.rows.Rows()
+	keyOf, rows := s.NewKey(s.x.Rules()), s.rows.Rows()
 	var key []byte
 	s.keysFit = true
 	for row := rows.From(0); row.Value != nil && s.keysFit; row = rows.From(row.Number + 1) {

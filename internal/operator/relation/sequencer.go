@@ -41,6 +41,8 @@ type sequence struct {
 	Stale  bool   // the next round begins a generation
 	Within []bool // by feed: it is within a transaction, or may be
 	Ended  []int  // by feed: how many of its channels have ended
+
+	OldKeys bool `json:",omitempty"` // the generation began under rules that give a Ruled mirror other keys
 }
 
 // Sequence makes the part of a sequencer. Each feed is a port, and each base table an output.
@@ -171,20 +173,25 @@ func (s *sequencer) close(by int, signed []byte) {
 		}
 		s.Deploy, s.Stale = deploy, true
 	}
+	s.Stale = s.Stale || s.keysHaveChanged()
 	if slices.Contains(s.Within, true) || s.Open == 0 && !s.Stale {
 		return
 	}
 	if s.Stale {
 		s.Open = s.stamp(s.Open, (generation(s.Last)+1)%generations)
+		s.OldKeys = s.x.Rules().AvroBytesHaveLength()
 		noteOrigin(s.x, origin{s.Open, deploy})
 	}
 	s.Last, s.Open, s.Rows, s.Stale = s.Open, 0, 0, false
 	s.x.Advance(s.Last)
 }
 
+// keysHaveChanged reports whether the generation has outlasted its rules. They change without a deploy.
+func (s *sequencer) keysHaveChanged() bool { return s.OldKeys && !s.x.Rules().AvroBytesHaveLength() }
+
 // unclosed implements operator.Part.Unclosed. The number changes when a round is closed.
 func (s *sequencer) unclosed() int64 {
-	if s.Open == 0 && !s.Stale && s.x.Deploy() == s.Deploy {
+	if s.Open == 0 && !s.Stale && s.x.Deploy() == s.Deploy && !s.keysHaveChanged() {
 		return 0
 	}
 	return s.Last + 1
