@@ -33,6 +33,7 @@ type reader struct {
 	broken   error // of the store or the temporary file; a decoder may hide it
 	verbatim bool  // the text is the object
 	lineEnd  byte  // 0 until one is met
+	far      int64 // see scan.LineEnd
 	copy     temp  // of an object for a format.Unpacker
 	unpacked io.Closer
 }
@@ -48,7 +49,7 @@ func (in *input) Open(ctx context.Context, name string, at position) (connect.Re
 		return nil, bolt.Permanent(err)
 	}
 	s.Bound(ctx)
-	r := &reader{Scanner: s, of: in, name: name, evidence: at.File}
+	r := &reader{Scanner: s, of: in, name: name, evidence: at.File, far: s.GivesUpAfter(ctx, at.Offset)}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	defer context.AfterFunc(ctx, r.cancel)()
 	if err := cmp.Or(r.seek(at), r.broken); err != nil {
@@ -134,10 +135,8 @@ func (r *reader) findLineEnd() byte {
 	other := r.apart()
 	defer other.rewind(0)
 	text, err := other.decode()
-	for lines := bufio.NewReader(text); err == nil || err == bufio.ErrBufferFull; {
-		if _, err = lines.ReadSlice('\n'); err == nil {
-			return '\n'
-		}
+	if err == nil && scan.LineEnd(text, r.far) == '\n' {
+		return '\n'
 	}
 	r.broken = cmp.Or(r.broken, other.broken)
 	return '\r'

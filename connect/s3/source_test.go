@@ -3,9 +3,11 @@ package s3_test
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync"
@@ -266,5 +268,32 @@ func replacedObject(t *testing.T, p *place) {
 	for _, step := range []struct{ key, text, want string }{{"z", "1", "[1]"}, {"z", "2", "[1 2]"}, {"z", "2", "[1 2]"}, {"a", "3", "[1 2 3]"}} {
 		p.Put(t, p.bucket, "in/"+step.key, []byte(step.text))
 		r.await(step.want, func() bool { return fmt.Sprint(got()) == step.want })
+	}
+}
+
+// The answer is a tebibyte without a line feed, so a source that looks for one to its end is not done in time.
+func TestLongLineIsNotReadToItsEnd(t *testing.T) {
+	const size int64 = 1 << 40
+	for _, head := range []string{"a", "a\r"} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if !strings.HasSuffix(r.URL.Path, "/in") {
+				fmt.Fprintf(w, `<ListBucketResult><Contents><Key>in</Key><ETag>"1"</ETag><Size>%d</Size>`+
+					`<LastModified>2026-01-01T00:00:00Z</LastModified></Contents>`+
+					`<IsTruncated>false</IsTruncated></ListBucketResult>`, size)
+				return
+			}
+			w.Header().Set("ETag", `"1"`)
+			w.Header().Set("Content-Length", fmt.Sprint(size))
+			_, err := io.WriteString(w, head)
+			for more := strings.Repeat("x", 1<<20); err == nil; {
+				_, err = io.WriteString(w, more)
+			}
+		}))
+		t.Cleanup(server.Close)
+		s3test.Setenv(t, server.URL)
+		_, err := readAll(t, s3.Read(s3.Config{Endpoint: server.URL}, format.Text(), "s3://b/in"))
+		if !errors.Is(err, scan.ErrLongLine) {
+			t.Errorf("behind %q: %.300v", head, err)
+		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 
 	"github.com/askback/askback/bolt"
@@ -15,9 +16,9 @@ import (
 	"github.com/askback/askback/internal/stored/rules"
 )
 
-// maxSought bounds the search for the end of a record at which the source will fail anyway. Up to there the format may
+// MaxSought bounds the search for the end of a record at which the source will fail anyway. Up to there the format may
 // find a more exact cause, such as a stray quote.
-const maxSought = 2 * sizes.MaxRecord
+const MaxSought = 2 * sizes.MaxRecord
 
 // A longRecord is one whose end is sought while its bytes are not kept.
 type longRecord struct {
@@ -47,12 +48,33 @@ func (s *Scanner[F]) Bound(ctx context.Context) {
 	}
 }
 
-// GivesUpAfter returns the length of a first line at which the source fails, however the text goes on.
-func (s *Scanner[F]) GivesUpAfter() int64 {
-	if s.strict && s.Skip == 0 && (s.Splitter == nil || s.passer != nil) {
-		return maxSought
+// GivesUpAfter returns the length of a line at which a source that begins at an offset fails, however the text goes on.
+func (s *Scanner[F]) GivesUpAfter(ctx context.Context, offset int64) int64 {
+	fails := s.strict && s.Skip == 0 && (s.Splitter == nil || s.passer != nil)
+	if fails && offset == 0 && rules.FromContext(ctx).RefusesRisks() { // else earlier lines may have been emitted
+		return MaxSought
 	}
 	return math.MaxInt64
+}
+
+// LineEnd returns a line feed if a text has one, and else a carriage return. A damaged text counts as far as it can be
+// read. It also returns a line feed when it has met neither for far bytes, which is too long a line with either end.
+func LineEnd(text io.Reader, far int64) byte {
+	buf := make([]byte, ReadBytes)
+	for length := int64(0); length < far; {
+		n, err := text.Read(buf)
+		if bytes.IndexByte(buf[:n], '\n') >= 0 {
+			break
+		}
+		if err != nil {
+			return '\r'
+		}
+		length += int64(n)
+		if bytes.IndexByte(buf[:n], '\r') >= 0 {
+			length = 0
+		}
+	}
+	return '\n'
 }
 
 // beginLong begins to pass over the record that the buffer begins with.
@@ -79,7 +101,7 @@ func (s *Scanner[F]) skipLong(into *connect.Batch[source.InPlace, End[F]], file 
 		s.Line, x.head, cause = x.Line+1, bytes.TrimRight(x.head[:min(int64(len(x.head)), overrun.Length)], "\r\n"), err
 	case err != nil:
 		return false, s.fault(s.Where(x.first), err)
-	case !ended && s.strict && s.Offset()-x.Offset > maxSought && s.Offset() > s.Skip:
+	case !ended && s.strict && s.Offset()-x.Offset > MaxSought && s.Offset() > s.Skip:
 		x.refused = true
 		s.Reserve(1)
 		into.Reject(s.Where(x.first), x.head, cause, End[F]{x.Offset, x.Line, file})

@@ -5,7 +5,6 @@ import (
 	"compress/gzip"
 	"fmt"
 	"io"
-	"math"
 	"strings"
 
 	"github.com/askback/askback/internal/connector/plaintext"
@@ -88,32 +87,20 @@ func (o *Opened) Blame(err error, line int64) error {
 	return DamagedAt(place, err, "leave it out with Exclude, or ask for its bytes with Raw")
 }
 
-// FormOf tells FormLF from FormCR, for a text that is just attached to b. It looks at the beginning, and only then at
-// the rest. A text that is damaged counts as far as it can be read, so the answer follows from the content.
-// A text without any line end in its first far bytes counts as FormLF, and the rest of it is not read.
+// FormOf tells FormLF from FormCR, for a text in b of which no line is taken. It looks at the beginning, and only then
+// at the rest. A text that is damaged counts as far as it can be read, so the answer follows from the content.
+// Far is that of scan.LineEnd.
 func (o *Opened) FormOf(b *scan.Buffer, far int64) (Form, error) {
-	found := b.Fill() == nil && bytes.IndexByte(b.Rest(), '\n') >= 0
+	filled := len(b.Rest()) > 0 || b.Fill() == nil
+	found := filled && bytes.IndexByte(b.Rest(), '\n') >= 0
 	if !found && !b.Dry {
-		found = o.lacksLineEnds(far) || o.hasFeed()
+		text, _, err := o.Text(FormLF, 0) // an error of the file system is o.Failed
+		found = err == nil && scan.LineEnd(text, far) == '\n'
 	}
 	if found {
 		return FormLF, nil
 	}
 	return FormCR, o.Failed
-}
-
-// lacksLineEnds reports whether the text has far bytes, and no line end of either form among them.
-func (o *Opened) lacksLineEnds(far int64) bool {
-	lacks := func(f Form) bool {
-		length, found, _ := o.Measure(f, 0, far) // its error is o.Failed
-		return !found && length >= far
-	}
-	return far < math.MaxInt64 && lacks(FormLF) && lacks(FormCR)
-}
-
-func (o *Opened) hasFeed() bool {
-	_, found, _ := o.Measure(FormLF, 0, math.MaxInt64) // its error is o.Failed
-	return found
 }
 
 // Measure returns how far it is from an offset to the end of a line, and whether there is one. It stops after about far bytes.

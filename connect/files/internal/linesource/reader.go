@@ -287,15 +287,43 @@ func (r *Reader) beginFile(f fsys.File) error {
 	if err := r.open(spot{form: fsys.FormLF}); err != nil {
 		return err
 	}
-	form, err := r.File.FormOf(&r.Lines.Buffer, math.MaxInt64)
-	if err != nil {
+	if err := r.findForm(); err != nil {
 		return errors.Join(err, r.closeFile())
 	}
+	return nil
+}
+
+// findForm finds how the lines of a new file end. If the task would fail at a long line, it first looks only as far
+// as it takes to prove one. The form is then a guess, which no position may hold, so that failure comes from here.
+func (r *Reader) findForm() error {
+	if r.Lenient || !r.strict() {
+		return r.seekForm(math.MaxInt64)
+	}
+	longest := r.limit
+	if r.Cut {
+		longest = r.MaxPiece
+	}
+	if err := r.seekForm(min(int64(longest), math.MaxInt64-scan.MaxSought) + scan.MaxSought); err != nil {
+		return err
+	}
+	text, _, whole, err := r.Lines.View(r.limit)
+	if whole {
+		return nil
+	}
+	if _, _, _, err := r.beginning(text, err); err != nil {
+		return err
+	}
+	return r.seekForm(math.MaxInt64) // Cut has found a piece
+}
+
+// seekForm sets the form, and passes a byte order mark. Far is that of scan.LineEnd.
+func (r *Reader) seekForm(far int64) error {
+	form, err := r.File.FormOf(&r.Lines.Buffer, far)
 	r.form, r.Lines.End = form, form.End()
-	if bytes.HasPrefix(r.Lines.Buf[:r.Lines.To], []byte(plaintext.Mark)) {
+	if r.Lines.Offset() == 0 && bytes.HasPrefix(r.Lines.Rest(), []byte(plaintext.Mark)) {
 		r.Lines.From = len(plaintext.Mark)
 	}
-	return nil
+	return err
 }
 
 // A Line has the fields of files.Line.
@@ -366,7 +394,7 @@ func (r *Reader) failed(err error) error { return r.File.Blame(err, r.above+1) }
 
 // tooLong describes the line at the present position. Its length is measured only now, and only once in a run.
 func (r *Reader) tooLong() error {
-	const far = 1 << 30
+	const far = scan.MaxSought
 	offset, length := r.Lines.Offset(), fmt.Sprint("over ", r.limit)
 	if !r.Lenient {
 		if n, _, err := r.File.Measure(r.form, offset, far); err == nil && n < far {

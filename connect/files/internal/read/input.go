@@ -112,7 +112,7 @@ func (in *Input) OpenFile(ctx context.Context, name, foundAs string, at scan.End
 		return nil, fsys.Final(err)
 	}
 	r.file.KeepsTime = in.KeepsTime
-	if err := r.seek(at); err != nil {
+	if err := r.seek(ctx, at); err != nil {
 		err = r.blame(err)
 		r.Close()
 		return nil, err

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"math"
 
 	"github.com/askback/askback/connect"
 	"github.com/askback/askback/connect/files/internal/fsys"
@@ -26,7 +25,7 @@ type Reader struct {
 }
 
 // seek reads the header, and goes to a position.
-func (r *Reader) seek(at scan.End[Evidence]) (err error) {
+func (r *Reader) seek(ctx context.Context, at scan.End[Evidence]) (err error) {
 	if err := r.file.Resume(at.File.Extent); err != nil {
 		return err
 	}
@@ -38,11 +37,7 @@ func (r *Reader) seek(at scan.End[Evidence]) (err error) {
 		return err
 	}
 	if !r.Binary {
-		far := r.GivesUpAfter()
-		if at.Offset > 0 { // an earlier run has got past the first line
-			far = math.MaxInt64
-		}
-		if form, err = r.file.FormOf(&r.Buffer, far); err == nil && form == fsys.FormCR {
+		if form, err = r.file.FormOf(&r.Buffer, r.GivesUpAfter(ctx, at.Offset)); err == nil && form == fsys.FormCR {
 			err = r.textFrom(form, 0)
 		}
 		if err != nil {
