@@ -133,7 +133,7 @@ func TestCopyDiffersInItsMiddle(t *testing.T) {
 
 // A log is overwritten in place, where the fingerprint does not look.
 func TestLogIsEditedInItsMiddle(t *testing.T) {
-	for _, then := range []string{"doubles", "rotates"} {
+	for _, then := range []string{"doubles", "rotates", "is repaired"} {
 		t.Run(then, func(t *testing.T) {
 			t.Parallel()
 			s := newReportSite(t, "a.log")
@@ -142,15 +142,31 @@ func TestLogIsEditedInItsMiddle(t *testing.T) {
 			s.await(true)
 			s.log("a.log", 100)
 			s.await(true)
-			log := must.Get(os.OpenFile(s.path("a.log"), os.O_WRONLY, 0))
-			must.Get(log.WriteAt([]byte("?"), int64(len(s.text("a.log"))*3/4)))
-			must.Do(t, log.Close())
+			was := s.text("a.log")
+			at := len(was) * 3 / 4
+			overwrite := func(with byte) error {
+				log := must.Get(os.OpenFile(s.path("a.log"), os.O_WRONLY, 0))
+				must.Get(log.WriteAt([]byte{with}, int64(at)))
+				return log.Close()
+			}
+			must.Do(t, overwrite('?'))
 			if then == "rotates" {
 				s.rename("a.log", "a.log.1")
 			}
 			s.log("a.log", 3000)
 			s.fails("a.log", "differs before line", "SkipChanged")
-			s.source.SkipChanged()
+			for range 2 {
+				s.start()
+				s.fails("a.log", "differs before line", "SkipChanged")
+			}
+			if then == "is repaired" {
+				must.Do(t, overwrite(was[at]))
+			} else {
+				s.source.SkipChanged()
+			}
+			s.start()
+			s.judge()
+			s.source.set.SkipChanged = false
 			s.start()
 			s.judge()
 		})

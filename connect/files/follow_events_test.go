@@ -120,7 +120,12 @@ func TestWriterGoesOnInADeletedFile(t *testing.T) {
 			s.fails("its writer still appends to it", "SkipLost")
 			s.log("a.log", 1)
 			s.start()
-			s.judge()
+			s.fails("its writer still appends to it", "SkipLost")
+			for _, accepts := range []bool{true, false} { // a loss that was accepted stays so
+				s.source.set.SkipLost = accepts
+				s.start()
+				s.judge()
+			}
 		})
 	}
 }

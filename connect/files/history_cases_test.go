@@ -104,7 +104,8 @@ func TestLateLineIsCompressed(t *testing.T) {
 	h.removed.Store(true)
 	must.Get(writer.WriteString("lost\n"))
 	h.catchUp()
-	if reports := h.said(); len(reports) != 1 || !strings.Contains(reports[0], "still appends to it") {
+	reports := h.said() // the failure, and the warning of the run that accepts it
+	if len(reports) != 2 || strings.Count(strings.Join(reports, ""), "still appends to it") != 2 {
 		t.Errorf("after a lost line the source says: %q", reports)
 	}
 }

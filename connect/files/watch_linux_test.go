@@ -3,6 +3,7 @@ package files
 import (
 	"errors"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -100,4 +101,26 @@ func TestWatchFailsForAFileThatLeavesUnread(t *testing.T) {
 			t.Errorf("%s: the error is %v", name, err)
 		}
 	}
+}
+
+// No later listing shows the loss, so the position must.
+func TestWatchFailsAgainForAFileThatHasLeft(t *testing.T) {
+	s := &dropSite{T: t, dir: t.TempDir(), tasks: 1}
+	s.source = Watch(format.Text(), s.dir).Settle(0).Enrich(func(v *string, at Origin) {
+		*v = filepath.Base(at.File) + ":" + *v
+		s.remove("b")
+	})
+	s.source.set.Waiting = 1
+	s.write("a", "1")
+	must.Do(t, os.Chtimes(s.path("a"), time.Time{}, time.Now().Add(-time.Hour)))
+	s.write("b", "2")
+	for range 3 {
+		s.fails("b was removed or replaced before its turn")
+		s.h.Restart()
+	}
+	s.source.SkipLost()
+	s.expect("a:1")
+	s.source.set.SkipLost = false
+	s.h.Restart()
+	s.expect()
 }

@@ -44,6 +44,9 @@ func (r *reader) goOn() error {
 
 // choose makes the next reads.
 func (r *reader) choose() error {
+	if r.fatal != nil {
+		return r.fatal
+	}
 	if err := r.takeNews(); err != nil {
 		return err
 	}
@@ -100,7 +103,7 @@ func (r *reader) turn(p *partition) error {
 		if dead, is := b.err.(deadEnd); is {
 			return r.giveUp(p, dead.of)
 		}
-		return r.failed(p, p.at.Offset, b.err)
+		return r.fail(r.failed(p, p.at.Offset, b.err))
 	}
 	return nil
 }
@@ -120,7 +123,7 @@ func (r *reader) takeNews() error {
 		if !r.sized.Load() {
 			err = &reading.StuckError{At: "listing", Err: err}
 		}
-		return err
+		return r.fail(err)
 	}
 	if n.err != nil || r.unlisted != nil {
 		r.unlisted, r.reviewAt = n.err, 0
@@ -128,6 +131,7 @@ func (r *reader) takeNews() error {
 	if len(n.forgotten) > 0 {
 		r.all = slices.DeleteFunc(r.all, func(p *partition) bool { return n.forgotten[p] })
 	}
+	accepted := r.notes.lost != n.notes.lost
 	r.notes = n.notes
 	for _, p := range n.found {
 		if p.after != nil && p.after.ended {
@@ -145,7 +149,7 @@ func (r *reader) takeNews() error {
 	if run := localrun.Of(r.ctx); first && r.nextID == 0 && !r.final && run != nil && run.Notice != nil {
 		run.Notice(slog.LevelInfo, r.self.Alias.Operator, fmt.Sprintf("task %v has found no partition or file to read yet, and keeps looking", r.self.Alias))
 	}
-	if r.beginWaiting(); first {
+	if r.beginWaiting(); first || accepted {
 		r.reviewAt = 0
 		return errAnchor
 	}

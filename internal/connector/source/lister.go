@@ -107,7 +107,7 @@ func (l *lister) list(ctx context.Context) {
 		listing, err = l.of.input.List(within, known)
 		return err
 	})
-	listing.notes = kept{notes.Own, notes.Inherited}
+	listing.notes = kept{own: notes.Own, inherited: notes.Inherited}
 	if err != nil && within.Err() != nil && !notes.lifted {
 		err = bolt.Outage(fmt.Errorf("no answer within %v: %w", listWithin, err))
 	}

@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"slices"
@@ -22,6 +23,9 @@ type Notes struct {
 	Final bool
 	// GivenUp has the partitions that have ended with a dead letter; see Unreadable.
 	GivenUp map[string]bool
+	// Lost is that of a Lasting error with which an earlier incarnation has failed. A listing that succeeds accepts
+	// the loss, and clears it.
+	Lost string
 
 	untimed context.Context
 	lifted  bool
@@ -40,6 +44,7 @@ func NotesOf(ctx context.Context) *Notes {
 // notes returns those for the next call of List.
 func (l *lister) notes(ctx context.Context, known Known) *Notes {
 	n := &Notes{Own: l.last.notes.own, Inherited: l.last.notes.inherited, Final: l.last.final, untimed: ctx}
+	n.Lost = l.last.notes.lost
 	if len(known.givenUp) > 0 {
 		n.GivenUp = map[string]bool{}
 	}
@@ -59,10 +64,11 @@ func (n *Notes) Untimed() context.Context {
 type kept struct {
 	own       string
 	inherited []string
+	lost      string
 }
 
 func (k kept) equal(other kept) bool {
-	return k.own == other.own && slices.Equal(k.inherited, other.inherited)
+	return k.own == other.own && k.lost == other.lost && slices.Equal(k.inherited, other.inherited)
 }
 
 // appendNotes appends nothing if there is no note and no unit.
@@ -80,10 +86,13 @@ func (t *table) appendNotes(dst []byte) []byte {
 		dst = stored.AppendText(dst, note)
 	}
 	dst = stored.AppendText(dst, k.own)
-	if len(units) == 0 {
-		return dst
+	if len(units) > 0 || k.lost != "" {
+		dst = stored.AppendText(dst, units)
 	}
-	return stored.AppendText(dst, units)
+	if k.lost != "" {
+		dst = stored.AppendText(dst, k.lost)
+	}
+	return dst
 }
 
 func (t *table) decodeNotes(r *position.Reader) {
@@ -100,11 +109,18 @@ func (t *table) decodeNotes(r *position.Reader) {
 		return
 	}
 	units := r.Text()
-	r.Bad = r.Bad || len(units) == 0 || !t.units.Add(units)
+	if len(r.B) > 0 {
+		k.lost = string(r.Text())
+		r.Bad = r.Bad || k.lost == ""
+	}
+	if len(units) > 0 || k.lost == "" {
+		r.Bad = r.Bad || len(units) == 0 || !t.units.Add(units)
+	}
 }
 
 // inherit adds the notes of a task from before a rescale.
 func (k *kept) inherit(from kept) {
+	k.lost = cmp.Or(k.lost, from.lost)
 	for _, note := range append([]string{from.own}, from.inherited...) {
 		if note != "" && !slices.Contains(k.inherited, note) {
 			k.inherited = append(k.inherited, note)

@@ -21,7 +21,7 @@ import (
 //
 //	"partitions" version  tasks  flags  atOnce  nextID  newest watermark  count  partition …  notes
 //	partition: id  name  group  id+1 of the one before  flags  base  clock (3 times)  position as JSON
-//	notes, unless there are none: count  inherited …  own  units, unless there are none
+//	notes, unless there are none: count  inherited …  own  units, unless nothing is left  loss, if there is one
 //
 // Numbers are varints, and texts follow their length.
 var positionForm = fmt.Append(nil, "partitions", stored.Partitions, " ")

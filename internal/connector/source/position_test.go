@@ -72,6 +72,18 @@ func TestPositionOfNoTable(t *testing.T) {
 	}
 }
 
+func TestLossIsKeptByARescale(t *testing.T) {
+	stored, read := newTable(), newTable()
+	stored.notes.lost = "a.log"
+	must.Do(t, read.decode(must.Get(stored.appendPosition(nil, 2)), 2))
+	var heir kept
+	heir.inherit(read.notes)
+	heir.inherit(kept{})
+	if heir.lost != "a.log" {
+		t.Errorf("the notes are %+v", heir)
+	}
+}
+
 func FuzzPosition(f *testing.F) {
 	sample := newTable()
 	old := &partition{name: "old", group: "log", at: at(7), base: 2, clock: eventtime.Clock{Next: 9, Last: -3, Leap: 11}}

@@ -49,6 +49,7 @@ type reader struct {
 
 	lister   *lister       // nil while reads are repeated
 	unlisted error         // the outage of the last listing
+	fatal    error         // see fail
 	freeAt   time.Duration // when the lister began
 	line     line
 	reviewAt time.Duration

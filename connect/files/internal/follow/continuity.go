@@ -11,6 +11,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect/files/internal/fsys"
 	"github.com/askback/askback/internal/base/failure"
+	"github.com/askback/askback/internal/connector/source"
 	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/stored/rules"
 )
@@ -55,7 +56,9 @@ func (r *follower) edited(ctx context.Context, path string) error {
 		return nil
 	}
 	const remedy = "undo the change, or go on without the changed records with SkipChanged; files.Read can read them"
-	return bolt.Permanent(failure.WithRemedy(fmt.Errorf("%w: %w", fsys.ErrChanged, changed), remedy))
+	err := failure.WithRemedy(fmt.Errorf("%w: %w", fsys.ErrChanged, changed), remedy)
+	r.g.note(func(file *Evidence) { file.Edited = true })
+	return &source.Lasting{Err: bolt.Permanent(err)}
 }
 
 // report warns, once for each kind of warning and key.
@@ -85,6 +88,11 @@ func (r *follower) lost(ctx context.Context, file *Evidence, h home, unread int6
 	t, line := r.of, r.position().Line
 	if err := t.unmounted(file); err != nil {
 		return err
+	}
+	if file.Edited {
+		if err := r.edited(ctx, r.Path); err != nil {
+			return err
+		}
 	}
 	switch {
 	case h.Changed != "" && !t.RereadChanged && !t.SkipChanged:

@@ -74,6 +74,9 @@ func (r *follower) Read(ctx context.Context, into *connect.Batch[source.InPlace,
 		case err != nil && err == r.Failed && r.home.packed && isDamage(ctx, err):
 			return fsys.Final(fsys.DamagedAt(r.Where(r.Line+1), err, "or leave it out with Exclude"))
 		case err != nil:
+			if r.evidence().Edited {
+				into.Skip(r.position())
+			}
 			return fsys.Final(fsys.Outage(err))
 		case !again:
 			return nil
@@ -97,6 +100,14 @@ func (r *follower) step(ctx context.Context, into *connect.Batch[source.InPlace,
 	}
 	if err != nil {
 		return false, err
+	}
+	if r.evidence().Edited {
+		if err := r.compareOriginal(ctx, false); err != nil {
+			return false, err
+		}
+		r.g.note(func(file *Evidence) { file.Edited = false })
+		into.Skip(r.position())
+		return false, nil
 	}
 	if r.headed {
 		// It is live under another name, beside which its copies will appear.

@@ -40,6 +40,8 @@ type Evidence struct {
 	Unproven bool  `json:"unproven,omitempty"`
 
 	Read readSum `json:"read,omitzero"` // releases up to format 7 stored none
+	// Edited tells that a task has failed since its file differed from Read. The next one compares them at once.
+	Edited bool `json:"edited,omitempty"`
 }
 
 // series returns the group under which one task reads all generations of a log.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/connect/files/internal/fsys"
+	"github.com/askback/askback/internal/connector/source"
 )
 
 // A writer that is not told of a rotation goes on in the old file, also when that is compressed and deleted. No name
@@ -104,15 +105,24 @@ func (t *tracker) checkOrphaned(ctx context.Context) (err error) {
 		}
 		e.file.Close()
 		if err == nil && t.strict() {
-			gone := fmt.Errorf("the file that was %s is deleted or moved out of sight, and its writer still appends "+
-				"to it, so these lines are lost", e.path)
-			const remedy = "have the rotator tell the writer to reopen its log, or add a pattern for the file's new " +
-				"place, and resume; to go on after such losses, declare SkipLost"
-			err = t.lose(ctx, fmt.Sprint(e.path, e.until), gone, remedy)
+			err = t.loseOrphan(ctx, fmt.Sprint(e.path, e.until), e.path)
 		}
 	}
 	t.orphaned = nil
 	return err
+}
+
+// loseOrphan fails for the lines that were appended to a file without a name. A restored task cannot open that file, so
+// the position keeps its former path.
+func (t *tracker) loseOrphan(ctx context.Context, key, path string) error {
+	gone := fmt.Errorf("the file that was %s is deleted or moved out of sight, and its writer still appends "+
+		"to it, so these lines are lost", path)
+	const remedy = "have the rotator tell the writer to reopen its log, or add a pattern for the file's new " +
+		"place, and resume with SkipLost"
+	if err := t.lose(ctx, key, gone, remedy); err != nil {
+		return &source.Lasting{Err: err, Lost: path}
+	}
+	return nil
 }
 
 // stopLingering closes all files that have ended. The caller holds surveying.

@@ -181,6 +181,11 @@ func (in *Input) learn(known connect.Known[End]) (absent int) {
 // another task just has.
 func (in *Input) List(ctx context.Context, known connect.Known[End]) (l connect.Listing[End], err error) {
 	t := in.join(ctx)
+	if path := source.NotesOf(ctx).Lost; path != "" {
+		if err := t.loseOrphan(ctx, path, path); err != nil {
+			return l, err
+		}
+	}
 	if in.sole() && !known.Mine(SoleGroup) {
 		return l, nil
 	} else if in.sole() {

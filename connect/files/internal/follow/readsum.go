@@ -81,13 +81,14 @@ func (r *follower) compareCopy(ctx context.Context, known *Evidence, h home, ope
 }
 
 // compareOriginal fails if the open file was overwritten in place, where its fingerprint does not look. That cannot be
-// told from an append without reading all again. So it does that only when the text has doubled, and at its end.
+// told from an append without reading all again. So it does that only when the text has doubled, at its end,
+// and after a task has failed for it.
 func (r *follower) compareOriginal(ctx context.Context, atEnd bool) error {
 	known := r.evidence()
 	if r.compared == 0 { // a backlog is not read twice
 		r.compared = known.Read.To
 	}
-	due := known.Read.To >= 2*r.compared || atEnd && r.wasLive
+	due := known.Edited || known.Read.To >= 2*r.compared || atEnd && r.wasLive
 	if !due || r.home.packed || known.Read.To <= headSize {
 		return nil
 	}

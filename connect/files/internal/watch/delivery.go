@@ -12,10 +12,8 @@ import (
 	"github.com/askback/askback/connect"
 	"github.com/askback/askback/connect/files/internal/fsys"
 	"github.com/askback/askback/connect/files/internal/read"
-	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/connector/scan"
 	"github.com/askback/askback/internal/connector/source"
-	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/task/guard"
 )
 
@@ -199,12 +197,11 @@ func (f *Folder) lost(ctx context.Context, d delivery, err error) error {
 		return err
 	}
 	err = fmt.Errorf("%w: %s was removed or overwritten before its records behind line %d were read (a file in its place is a new one, and is read whole)", fsys.ErrChanged, d.path, d.at.Line)
-	if f.SkipLost {
-		reading.TaskOf(ctx).Warn("the source goes on without a file", err)
-		return io.EOF
-	}
 	const remedy = "move it back, or go on without these records with SkipLost" + fsys.IfReplayed
-	return &source.Unreadable{Name: d.path, Cause: err, Err: bolt.Permanent(failure.WithRemedy(err, remedy))}
+	if fatal := f.lose(ctx, err, remedy); fatal != nil {
+		return &source.Unreadable{Name: d.path, Cause: err, Err: fatal}
+	}
+	return io.EOF
 }
 
 // Gone is that of source.Capabilities.

@@ -90,6 +90,9 @@ func (f *Folder) movedBelow(root string) (string, error) {
 func (f *Folder) List(ctx context.Context, known connect.Known[End]) (connect.Listing[End], error) {
 	l := connect.Listing[End]{AtOnce: f.AtOnce}
 	began := time.Now()
+	if err := f.checkStored(ctx); err != nil {
+		return l, err
+	}
 	if err := f.checkTaken(ctx); err != nil {
 		return l, err
 	}

@@ -9,18 +9,35 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect/files/internal/fsys"
 	"github.com/askback/askback/internal/base/failure"
+	"github.com/askback/askback/internal/connector/source"
 	"github.com/askback/askback/internal/connector/source/reading"
 )
 
 // This file has the losses that a listing finds in files which are no partitions.
 
-// lose fails the task for a loss, unless the source has SkipLost. A restarted task does not find the loss again.
+// lose fails the task for a loss, unless the source has SkipLost.
 func (f *Folder) lose(ctx context.Context, cause error, remedy string) error {
-	switch {
-	case f.SkipLost:
+	if f.SkipLost {
 		reading.TaskOf(ctx).Warn("the source goes on without a file", cause)
-	case f.strict:
-		return bolt.Permanent(failure.WithRemedy(cause, remedy+"; to go on after such losses, declare SkipLost"))
+		return nil
+	}
+	return bolt.Permanent(failure.WithRemedy(cause, remedy))
+}
+
+// loseUnlisted is lose for a file that is no partition. The position keeps what has happened, for checkStored.
+func (f *Folder) loseUnlisted(ctx context.Context, what string) error {
+	const remedy = "deliver the missing records as a new file, and resume with SkipLost; " +
+		"if the writer was not done, raise Settle, or write under a temporary name"
+	if err := f.lose(ctx, fmt.Errorf("%w: %s", fsys.ErrChanged, what), remedy); err != nil && f.strict {
+		return &source.Lasting{Err: err, Lost: what}
+	}
+	return nil
+}
+
+// checkStored fails again for the loss that has ended an earlier run.
+func (f *Folder) checkStored(ctx context.Context) error {
+	if what := source.NotesOf(ctx).Lost; what != "" {
+		return f.loseUnlisted(ctx, what)
 	}
 	return nil
 }
@@ -42,8 +59,7 @@ func (f *Folder) checkAwaited(ctx context.Context, v *folderView) error {
 		if slices.ContainsFunc(all.byInode[s.Inode.Number], func(o *Sighting) bool { return o.Born == s.Born }) {
 			continue
 		}
-		gone := fmt.Errorf("%w: %s was removed or replaced before its turn", fsys.ErrChanged, s.Path)
-		if err := f.lose(ctx, gone, "deliver it again under a new name, and resume"); err != nil {
+		if err := f.loseUnlisted(ctx, s.Path+" was removed or replaced before its turn"); err != nil {
 			return err
 		}
 	}
@@ -63,10 +79,8 @@ func (f *Folder) checkTaken(ctx context.Context) (lost error) {
 		}
 		s.File.Close()
 		if grown && lost == nil {
-			cut := fmt.Errorf("%w: %s has grown after it was taken away, so what follows byte %d is not read, "+
-				"and its last record may have been cut", fsys.ErrChanged, s.Path, s.Bytes)
-			const remedy = "deliver the rest as a new file, and resume; raise Settle, or write under a temporary name"
-			lost = f.lose(ctx, cut, remedy)
+			lost = f.loseUnlisted(ctx, fmt.Sprintf("%s has grown after it was taken away, so what follows byte %d is "+
+				"not read, and its last record may have been cut", s.Path, s.Bytes))
 		}
 		return true
 	})
