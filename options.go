@@ -86,7 +86,7 @@ func WithStrategy(s strategy.Strategy) Option { return func(c *config) { c.run.S
 //
 // With WithServer the log survives a power cut if that server has "sync_interval: always" in its jetstream block,
 // which a client cannot find out. Power states that it has, so that the run purges its log and releases its input
-// without delay. Process lets a run go on from a log that has lost its newest entries.
+// without delay. Process lets a run resume from a log that has lost its newest entries.
 func WithDurability(d Durability) Option { return func(c *config) { c.run.Durability = string(d) } }
 
 // WithTransport sets the way that tuples take from task to task. Default Memory, which is faster. Over NATS, the tuples of a

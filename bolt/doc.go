@@ -40,7 +40,7 @@
 //  4. Snapshot between two of those calls; Commit when that snapshot is durable, before the next Snapshot.
 //  5. Close, if it is an io.Closer, when the task ends or is killed, whatever happened: it may be that Prepare failed.
 //
-// If a call fails and the task goes on under an error policy, the call's changes of state are undone. For that a
+// If a call fails and the task continues under an error policy, the call's changes of state are undone. For that a
 // Snapshotter that emits and is no Committer is asked for a Snapshot before each call, and may get it back by Restore.
 // Once that is larger than 4 KiB, each failure restarts the task instead.
 //

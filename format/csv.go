@@ -35,7 +35,7 @@ import (
 //
 // The header is the first of 50 rows that names all required columns, and may have 512 KiB. Repeated headers are
 // skipped, and one with other columns fails the job. An unclosed quote makes its own line a bad record. A followed file
-// waits for the next quote to find that out; rotate it to go on at once.
+// waits for the next quote to find that out; rotate it to continue at once.
 //
 // A written file begins with a header, and has UTF-8, line feeds and times in RFC 3339. It reads back as the same
 // values; NaN, infinity and a row of only nil strings are refused. Text that a spreadsheet would take for a formula is

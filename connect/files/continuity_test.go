@@ -285,7 +285,7 @@ func TestRotatedFileIsMissing(t *testing.T) {
 	}
 }
 
-// A file that is moved away is no loss until its writer goes on in it.
+// A file that is moved away is no loss until its writer continues in it.
 func TestWriterGoesOnOutOfSight(t *testing.T) {
 	t.Parallel()
 	s := newReportSite(t, "a.log")

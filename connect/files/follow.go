@@ -85,7 +85,7 @@ func (s *FollowSource[T]) RereadChanged() *FollowSource[T] { s.set.RereadChanged
 
 // SkipChanged goes on in such a file behind its former length, or at its end if it is shorter. It is
 // for a log that has lost its end in a power cut. Records that have taken the place of that are skipped.
-// It also goes on at its offset in a file whose text has changed before that.
+// It also continues at its offset in a file whose text has changed before that.
 func (s *FollowSource[T]) SkipChanged() *FollowSource[T] { s.set.SkipChanged = true; return s }
 
 // FlushAfter sets how long a log must be quiet before JoinLog emits its last entry; 2 s by default.

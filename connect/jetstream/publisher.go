@@ -41,7 +41,7 @@ type publisher struct {
 	unproven bool   // it has taken over, and is yet to see that no other job has published since the cut
 	again    bool   // it has begun with --write-again
 	left     bool   // a savepoint was taken since its last message
-	failed   error  // why it must not go on, as when it has read a message of a later plan
+	failed   error  // why it must not continue, as when it has read a message of a later plan
 	recent   sink.Recent
 	watch    watch
 	sweep    sweep

@@ -129,7 +129,7 @@ func TestAtLeastOnceFailsForLostMessages(t *testing.T) {
 	}
 }
 
-// A drained job is refused before it publishes, and the flag that its error names lets it go on.
+// A drained job is refused before it publishes, and the flag that its error names lets it continue.
 func TestWriteAgainAcceptsALostStream(t *testing.T) {
 	nc, js := embedded(t)
 	c, dir := newStream(t, nc, js, nil), t.TempDir()

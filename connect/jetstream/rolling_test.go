@@ -65,7 +65,7 @@ func TestStreamThatRolls(t *testing.T) {
 	})
 }
 
-// A task in another process goes on from the position that was stored before the first message left.
+// A task in another process resumes from the position that was stored before the first message left.
 func TestSpanIsStoredBeforeOutput(t *testing.T) {
 	for name, c := range map[string]struct {
 		limit int64

@@ -78,7 +78,7 @@ func (s *publisher) startSweep(more unswept) {
 	w.running.Go(func() { w.run(ctx, reader, rival) })
 }
 
-// concludeSearch precedes a savepoint and the end of the job, after which nobody goes on with the search for another
+// concludeSearch precedes a savepoint and the end of the job, after which nobody continues with the search for another
 // job. It waits a little for that search.
 func (s *publisher) concludeSearch() {
 	w := &s.sweep

@@ -169,7 +169,7 @@ func (p *Producer[T]) AtLeastOnce() *Producer[T] {
 // TakeOver lets a run that begins afresh follow an earlier run of the topology's name. It writes all its
 // own values, and the earlier run cannot be resumed. Without it such a run fails with bolt.ErrOutputExists.
 //
-// A Mirror with TakeOver also goes on where it cannot tell its own stale keys from those of other writers. They stay.
+// A Mirror with TakeOver also continues where it cannot tell its own stale keys from those of other writers. They stay.
 func (p *Producer[T]) TakeOver() *Producer[T] {
 	p.takeOver = true
 	return p

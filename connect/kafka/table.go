@@ -31,7 +31,7 @@ type TableOption uint8
 const (
 	// Bounded ends the table when it is loaded.
 	Bounded TableOption = iota + 1
-	// AcceptLoss goes on with a warning where the table could differ from what was written, and would otherwise
+	// AcceptLoss continues with a warning where the table could differ from what was written, and would otherwise
 	// fail: records are gone, the topic lacks the values of a new field, partitions were added behind unread
 	// records, or Debezium has taken another snapshot or writes the key in another type.
 	AcceptLoss

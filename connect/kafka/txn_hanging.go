@@ -113,7 +113,7 @@ func (w *txnWriter) confirmMarkers(ctx context.Context) error {
 }
 
 // followCommit waits for the markers of the last commit. Its error is permanent if one is missing, and an outage if a
-// partition has no leader to ask. After an outage, or if the brokers do not answer in time, the next call goes on.
+// partition has no leader to ask. After an outage, or if the brokers do not answer in time, the next call continues.
 //
 // It asks for the leaders, which needs no ACL and costs one request. Only a partition that may have had none is
 // examined.

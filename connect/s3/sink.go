@@ -81,7 +81,7 @@ func AtLeastOnce() Option { return func(o *options) { o.runtime.AtLeastOnce = tr
 
 // TakeOver lets a run that begins afresh write where an earlier run of its name has. It writes all its own
 // values, and the earlier run cannot be resumed. The default is bolt.ErrOutputExists, even if the objects of that run
-// have been removed. TakeOver also lets a job go on without records that it has staged and cannot find.
+// have been removed. TakeOver also lets a job continue without records that it has staged and cannot find.
 func TakeOver() Option { return func(o *options) { o.runtime.TakeOver = true } }
 
 // Write returns a sink that writes each value exactly once to objects below a prefix, s3://bucket/prefix.

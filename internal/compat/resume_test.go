@@ -169,7 +169,7 @@ func resume(t *testing.T, s scenario.Scenario, fixture []byte, pg *pgtest.Server
 	if s.Strategy == strategy.Backtrack {
 		checkLog(t, s, e, fixture)
 	}
-	if e.Former = s.Refused != ""; e.Former { // the unchanged program drains the job, and the corrected one goes on
+	if e.Former = s.Refused != ""; e.Former { // the unchanged program drains the job, and the corrected one continues
 		_, err := askback.Run(t.Context(), s.Build(e), s.Options(e)...)
 		if err == nil || !strings.Contains(err.Error(), s.Refused) {
 			t.Fatalf("%v, want a refusal that names %s", err, s.Refused)

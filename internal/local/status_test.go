@@ -391,7 +391,7 @@ func TestUnsavedState(t *testing.T) {
 	}
 }
 
-// A job that has failed for a harmless counter goes on from its state once the field is tagged.
+// A job that has failed for a harmless counter resumes from its state once the field is tagged.
 func TestTaggedFieldResumesTheJob(t *testing.T) {
 	t.Parallel()
 	const n = 5000

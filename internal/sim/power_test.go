@@ -23,7 +23,7 @@ func cutOf(seed uint64) Scenario {
 }
 
 // In each of 200 schedules the power fails at least once: all tasks die, and the log loses what was not synced. Nothing
-// that was committed, released or shown is lost or repeated, and no task refuses to go on.
+// that was committed, released or shown is lost or repeated, and no task refuses to continue.
 func TestPowerCuts(t *testing.T) {
 	want := 200
 	if *schedules != defaultSchedules {

@@ -12,7 +12,7 @@ import (
 	"github.com/askback/askback/tuple"
 )
 
-// A task that goes on after a failed call takes back its changes of state:
+// A task that continues after a failed call takes back its changes of state:
 //
 //	keyed state of a bolt, a sink or a Process    by a keyed.Journal; a Process has its own
 //	a small Snapshotter                           by Restore, from a Snapshot before each call

@@ -40,7 +40,7 @@ type Config struct {
 	// Durability is the promise of the servers' disk settings; default natslog.Process.
 	Durability natslog.Durability
 	// Unsynced is set if the servers were configured to acknowledge before they sync, and nobody has accepted that.
-	// Nimbus then takes no new topology. Those that it has go on, and can be upgraded, drained and saved.
+	// Nimbus then takes no new topology. Those that it has continue, and can be upgraded, drained and saved.
 	Unsynced bool
 	// TaskLogSize is the room of a topology's log in bytes, unless its submission asks for another; default a quarter of the
 	// store's free room, at least 16 MiB and at most 4 GiB.

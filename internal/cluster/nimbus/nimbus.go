@@ -49,7 +49,7 @@ func New(cfg Config) (*Nimbus, error) {
 func (n *Nimbus) Name() string { return n.cfg.Name }
 
 // Run leads whenever no other does, until ctx ends (it returns nil). All its goroutines have ended when it returns; running
-// topologies go on. It waits for NATS for as long as it takes; invalid credentials are an error, and so are a
+// topologies continue. It waits for NATS for as long as it takes; invalid credentials are an error, and so are a
 // store of another format (natscluster.OtherFormat) and a server that does not enforce permissions (natscheck.Bypass).
 func (n *Nimbus) Run(ctx context.Context) error {
 	user, err := n.cfg.Connection.User()

@@ -12,7 +12,7 @@ import (
 )
 
 // A task inherits notes with cursors when a source that ends gets another number of tasks, and when a source that
-// watches goes on from release 0.4, which kept no ledger. It lists everything. An object was read if it is behind the
+// watches resumes from release 0.4, which kept no ledger. It lists everything. An object was read if it is behind the
 // cursor of the task that had it then. The notes are dropped when all such objects are folded.
 
 // covers reports whether an object is behind a note's cursor. A file born after all folded ones has come since.

@@ -26,7 +26,7 @@ type Config struct {
 	Once bool
 	// ByKey says that the key of an object decides which task reads it.
 	ByKey bool
-	// SkipLate goes on without the objects that have appeared behind the cursors of release 0.4.
+	// SkipLate continues without the objects that have appeared behind the cursors of release 0.4.
 	SkipLate bool
 	// Address returns what messages call a key.
 	Address func(key string) string

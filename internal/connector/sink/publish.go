@@ -58,7 +58,7 @@ func (c *committer) postpones(since time.Duration) bool {
 // place. A sink with a position misses that instead. Claim may call it.
 func (w *Writer) NeedsStaging() bool { return w.staged && w.opt.AtLeastOnce && !w.givesStagedUp() }
 
-// givesStagedUp reports whether the sink goes on without records that it has staged and cannot publish.
+// givesStagedUp reports whether the sink continues without records that it has staged and cannot publish.
 func (w *Writer) givesStagedUp() bool {
 	return w.opt.TakeOver || w.Pending != nil && w.Pending.Again || !w.RefusesRisks()
 }

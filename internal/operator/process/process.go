@@ -42,7 +42,7 @@ type Task struct {
 
 	caller  keyed.Caller
 	key     []byte         // of the running call
-	journal *keyed.Journal // nil unless the task goes on after a failed call
+	journal *keyed.Journal // nil unless the task continues after a failed call
 	loans   *keyed.Loans   // of the task's store
 
 	timers    []*Timers

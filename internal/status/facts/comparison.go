@@ -21,7 +21,7 @@ const mostSubjects = 4096
 
 // A Comparison compares the facts of the tasks of one instance. The zero value knows none.
 type Comparison struct {
-	// Failure is why the topology cannot go on; "" if it can.
+	// Failure is why the topology cannot continue; "" if it can.
 	Failure string
 
 	first map[subject]*witness

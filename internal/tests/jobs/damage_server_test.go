@@ -86,7 +86,7 @@ func TestDamageOnOwnServer(t *testing.T) {
 	}
 }
 
-// By default a job does not go on from a log that has lost what its server had acknowledged.
+// By default a job does not resume from a log that has lost what its server had acknowledged.
 func TestShortenedLogOnOwnServer(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
