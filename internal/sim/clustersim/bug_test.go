@@ -37,7 +37,7 @@ func TestPlantedBugs(t *testing.T) {
 		{AssignedOnce, 500, func(s *Scenario) { s.Faults, s.Users, s.Busy = Loss, 4, 1 }},
 		{OldAssignment, 1000, func(s *Scenario) { s.Faults, s.Users, s.Busy = Duplicate, 4, 1 }},
 		{FencedStays, 2000, func(s *Scenario) {
-			*s = ScenarioOf(s.Seed + 5200) // it shows in one of some thousands, so the search begins near one
+			*s = ScenarioOf(s.Seed + 11900) // it shows in one of some thousands, so the search begins near one
 			s.Faults, s.Users, s.Busy, s.Standbys = Stubborn|Late|WorkerCrash, 4, 1, false
 		}},
 		{PauseIsSilence, 500, func(s *Scenario) { s.Faults = NimbusPause }},
