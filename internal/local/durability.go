@@ -27,6 +27,10 @@ const (
 	journalSyncPause = 500 * time.Microsecond
 )
 
+// syncingTimeout limits a request to a server that syncs. The run's own server loses no request, so an answer is only
+// late, and a busy disk can delay a sync for many seconds.
+const syncingTimeout = 30 * time.Second
+
 // syncsOnRequest reports whether the run syncs its store before it acts outside.
 func (c *Config) syncsOnRequest() bool { return c.Dir != "" && c.Durability != process }
 
@@ -52,6 +56,7 @@ func (r *run) setDurability(opt *natslog.Options) {
 	}
 	r.logSyncer = r.server.Syncer(natslog.StreamName(opt.Prefix, opt.Topology), logSyncPause, nil)
 	opt.BeforeMetadata = r.server.Sync
+	opt.Timeout = syncingTimeout
 	if r.opt.Durability == power { // by default the log keeps its last seconds, which a debugger can replay
 		opt.OnDisk = r.logSyncer.Last
 	}
