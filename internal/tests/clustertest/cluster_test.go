@@ -19,7 +19,9 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/view"
+	"github.com/askback/askback/internal/testkit/disktest"
 	"github.com/askback/askback/internal/testkit/janitor"
+	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/netlab"
 	"github.com/askback/askback/internal/testkit/nightly"
 	"github.com/askback/askback/internal/testkit/suite"
@@ -104,13 +106,25 @@ type fixture struct {
 func prepare(t testing.TB) *fixture {
 	t.Helper()
 	// The directory comes first, since it must outlive the processes of the lab.
-	f := &fixture{t: t, dir: janitor.Dir(t, "askback-cluster-"), lab: netlab.New(t), programs: programs(t)}
+	f := &fixture{t: t, dir: directory(t), lab: netlab.New(t), programs: programs(t)}
 	if _, test := t.(*testing.T); test { // others run beside it
 		// A server that mostly waits spends much of its time on waking its second thread.
 		f.natsEnv = nightly.Pick([]string{"GOMAXPROCS=1"}, nil)
 	}
 	f.op = f.lab.Host("op")
 	return f
+}
+
+// directory makes the directory of a fixture. NATS servers sync each write, and those of several clusters would wait
+// for one disk, which the compiler uses too. So only benchmarks and the nightly run use the disk.
+func directory(t testing.TB) string {
+	t.Helper()
+	if _, test := t.(*testing.T); !test || nightly.Long() {
+		return janitor.Dir(t, "askback-cluster-")
+	}
+	dir := disktest.Mount(t, 64<<30).Dir // servers reserve much more than they write
+	must.Do(t, os.Chmod(dir, 0o755))
+	return dir
 }
 
 // develop starts a cluster on one host: NATS, nimbus and a supervisor in one process, without TLS.

@@ -19,7 +19,7 @@ import (
 	"github.com/askback/askback/internal/testkit/suite"
 )
 
-// loginFor is how long the credentials of workers hold while keys are replaced. They are renewed after half of
+// loginFor is how long the credentials of workers hold in tests of their renewal. They are renewed after half of
 // it, and the other half must outlast an election of the NATS servers and a takeover of nimbus.
 const loginFor = 30 * time.Second
 

@@ -21,14 +21,14 @@ import (
 )
 
 // TestSecurity has programs that harm, users who lack a role, and stores with replaced content. The numbers are those
-// of the table of faults. All workers' permissions hold for ten seconds only.
+// of the table of faults. All workers' permissions hold for a short time only.
 func TestSecurity(t *testing.T) {
 	suite.System(t)
 	t.Parallel()
 	group := cgroup(t) // before the hosts, since it must outlive their processes
 	begin := func(t testing.TB) *fixture {
 		f := prepare(t)
-		f.nimbusArgs, f.supervisorArgs = []string{"--login-for", "10s"}, []string{"--cgroup", group}
+		f.nimbusArgs, f.supervisorArgs = []string{"--login-for", loginFor.String()}, []string{"--cgroup", group}
 		return f.start("")
 	}
 	parts(t, begin, []part{
@@ -189,13 +189,13 @@ func (f *fixture) renewed() {
 		return true
 	})
 	until := map[string]map[time.Time]bool{}
-	renewals, firstExpired := nightly.Pick(2, 5), time.Now().Add(10*time.Second)
+	renewals, firstExpired := nightly.Pick(2, 5), time.Now().Add(loginFor)
 	f.eventually(60*time.Second, "the first permissions have expired, and were renewed several times", func() bool {
 		for _, w := range r.look().Workers {
 			if w.LoginExpiresAt.IsZero() {
 				continue
 			}
-			if left := time.Until(w.LoginExpiresAt); left > 11*time.Second {
+			if left := time.Until(w.LoginExpiresAt); left > loginFor+time.Second {
 				f.t.Fatalf("permissions hold for %v", left)
 			}
 			if until[place(w)] == nil {
