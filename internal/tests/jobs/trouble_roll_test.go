@@ -2,7 +2,10 @@ package jobs
 
 import (
 	"fmt"
+	"io/fs"
+	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -28,6 +31,16 @@ func TestRestorePointsDoNotCutParts(t *testing.T) {
 		return top
 	}
 	parts := func() []string { return must.Get(filepath.Glob(filepath.Join(out, "part.*[0-9]"))) }
+	// Each snapshot during a drain ends a part, so a drain begins only when the sink has staged the last line.
+	staged := func() bool {
+		found := false
+		_ = filepath.WalkDir(out, func(path string, _ fs.DirEntry, _ error) error {
+			text, _ := os.ReadFile(path) // it may be a directory, or renamed by now
+			found = found || strings.HasSuffix(string(text), lines[len(lines)-1]+"\n")
+			return nil
+		})
+		return found
+	}
 
 	j.until = func() bool { return log.times(tookPoint) > 0 }
 	j.cutOff(program(1000), oftenPoints, log.option())
@@ -35,7 +48,8 @@ func TestRestorePointsDoNotCutParts(t *testing.T) {
 	if len(parts()) > 0 {
 		t.Fatalf("a restore point has ended a part: %v", parts())
 	}
-	j.must(program(3000), askback.WithRestore(), log.option())
+	j.until = staged
+	j.must(program(3000), askback.WithRestore(), askback.WithSnapshotEvery(20*time.Millisecond), log.option())
 	j.wantFiles(out, lines)
 	if len(parts()) != 1 {
 		t.Errorf("want one part, got %v", parts())
@@ -43,7 +57,7 @@ func TestRestorePointsDoNotCutParts(t *testing.T) {
 
 	// No value comes between this restore point and the drain.
 	points := log.times(tookPoint)
-	j.until = func() bool { return log.times(tookPoint) > points }
+	j.until = func() bool { return log.times(tookPoint) > points && staged() }
 	j.must(program(4000), oftenPoints, log.option())
 	j.wantFiles(out, lines)
 	if len(parts()) != 2 {

@@ -23,7 +23,7 @@ import (
 func TestFormatsDeadLetters(test *testing.T) {
 	page := read(test, root+"/docs/connect/formats.md")
 	test.Chdir(test.TempDir())
-	const good, bad = `{"shop":"a","cents":100}`, `{"shop":"b","cents":9.5}`
+	const good, bad = `{"shop":"a","cents":100}`, `{"shop":"b","cents":"ten"}`
 	for _, file := range []string{good + "\r\n\r\n" + bad + "\r\n", "[\n  " + good + ",\n  " + bad + "\n]\n"} {
 		must.Do(test, os.WriteFile("orders.json", []byte(file), 0o600))
 
