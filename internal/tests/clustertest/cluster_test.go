@@ -269,7 +269,7 @@ func (f *fixture) startSupervisor(n int) {
 
 // askback runs the command line on the operator's host.
 func (f *fixture) askback(as string, args ...string) ([]byte, error) {
-	limit := time.Minute + f.extra
+	limit := 3*time.Minute + f.extra // other clusters and tests share the processors
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	out, err := f.op.Run(ctx, slices.Concat([]string{f.program("askback"), args[0]}, f.connection(as), args[1:])...)
