@@ -51,10 +51,8 @@ func TestRestorePointsDoNotCutParts(t *testing.T) {
 	j.until = staged
 	j.must(program(3000), askback.WithRestore(), askback.WithSnapshotEvery(20*time.Millisecond), log.option())
 	j.wantFiles(out, lines)
-	// A restore point does not hold the age of its part, so the first snapshot after the restore ends that part.
-	restored := len(parts())
-	if restored > 2 {
-		t.Errorf("want the restored part and at most one more, got %v", parts())
+	if len(parts()) != 1 {
+		t.Errorf("want one part, got %v", parts())
 	}
 
 	// No value comes between this restore point and the drain.
@@ -62,7 +60,7 @@ func TestRestorePointsDoNotCutParts(t *testing.T) {
 	j.until = func() bool { return log.times(tookPoint) > points && staged() }
 	j.must(program(4000), oftenPoints, log.option())
 	j.wantFiles(out, lines)
-	if len(parts()) != restored+1 {
-		t.Errorf("want one more part after the drain, got %v", parts())
+	if len(parts()) != 2 {
+		t.Errorf("want a second part after the drain, got %v", parts())
 	}
 }

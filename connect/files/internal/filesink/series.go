@@ -33,6 +33,7 @@ type savedParts struct {
 	Header   []byte       `json:"header,omitempty"`
 	Stale    bool         `json:"stale,omitempty"` // the segments are of an earlier form, and may have another header
 	Lean     bool         `json:"lean,omitempty"`  // see outputState
+	Since    int64        `json:"since,omitempty"` // see outputState
 }
 
 func (o *output) kind() string {
@@ -78,6 +79,7 @@ func (o *output) Save(left *sink.Saved) (*string, error) {
 	b := savedParts{Next: map[int]int{o.series(): o.state.Part}, Segments: slices.Concat(o.earlier, o.segments()), Header: o.header}
 	b.Stale = o.stale(b.Segments)
 	b.Lean = o.state.Lean
+	b.Since = o.state.Since
 	maps.Copy(b.Next, o.state.Others)
 	owner, receipt, err := o.cell(o.Task().Alias.Index)
 	if err == nil {
@@ -127,6 +129,9 @@ func (o *output) Load(all []sink.Saved) error {
 				return bolt.Permanent(fmt.Errorf("sink %s: the savepoint has open parts from before its format, its extension or its folders were changed: give the sink as many tasks as before (%d)", o.path, len(all)))
 			}
 			b.Segments[0].Skip = int64(len(b.Header))
+		}
+		if len(o.state.Segments) == 0 || b.Since < o.state.Since { // a joined part is as old as its oldest line
+			o.state.Since = b.Since
 		}
 		o.state.Segments = append(o.state.Segments, b.Segments...)
 	}
