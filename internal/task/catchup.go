@@ -65,7 +65,7 @@ func (c *Core) hasRead(u *CatchUp) bool {
 	}
 	// Through a program's wrapper, a reader still says whether it rests only for an answer; see reading.Task.
 	s := &c.source
-	return s.pollAt > c.now && (s.rest == 0 || s.idle) && c.phase.quiesce() == 0
+	return s.pollAt > c.now && !s.held && (s.rest == 0 || s.idle) && c.phase.quiesce() == 0
 }
 
 func (c *Core) hasConsumed(inputs []msgid.Seq) bool {

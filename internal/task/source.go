@@ -24,6 +24,7 @@ import (
 type source struct {
 	*loop
 	pollAt    recovery.Tick // an idle spout is asked again
+	held      bool          // a standstill has set pollAt, and no poll has followed
 	yielding  atomic.Bool   // see Core.Yield
 	bound     *time.Timer   // see boundPoll
 	calls     int           // of the spout in one poll, at most
@@ -71,6 +72,7 @@ func (d *source) resting() bool {
 	}
 	if d.pollAt = 0; d.op.spout != nil && d.phase.quiesce() != 0 && !d.repeating() {
 		d.pollAt, d.idle = d.now+quietPoll, false // input may come meanwhile, so only a poll shows that it is idle still
+		d.held = true
 	}
 	return d.pollAt != 0
 }
@@ -93,6 +95,7 @@ func (d *source) poll() bool {
 	d.hurry()
 	d.woken.Store(false)
 	d.rest, d.idle, d.vacant = 0, false, false
+	d.held = false
 	if d.lacksRoom() {
 		return false
 	}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -40,6 +41,20 @@ func TestReadyAfterEachStart(t *testing.T) {
 		s := servedServe(t, top, askback.WithDir(filepath.Join(dir, "store")))
 		must.Do(t, s.Ready(patient(t)))
 		has(t, askback.Values[string, int64](&s.Job, "count"), "a", 50_000*(start+1))
+		s.stop(t)
+	}
+}
+
+// A start holds its sources for a moment. A reader that cannot tell its lag has not read its input by then.
+func TestReadyAfterAHold(t *testing.T) {
+	server := askback.WithServer(serveJetStream(t, 1<<30))
+	for start := range 40 {
+		top := stream.New("held")
+		in := feed[string]{values: slices.Repeat([]string{"a"}, start+1), read: new(atomic.Bool)}
+		stream.KeyBy(stream.From(top, "in", in), func(line string) string { return line }).Count("count")
+		s := servedServe(t, top, server, askback.WithKeep())
+		must.Do(t, s.Ready(patient(t)))
+		hasCount(t, s, int64(start+1))
 		s.stop(t)
 	}
 }
