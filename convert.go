@@ -106,7 +106,7 @@ func givenUp(p *topology.Plan, t *topology.Task, g task.GivenUp) GivenUp {
 	lost := GivenUp{Task: t.Alias, Policy: g.Policy, ID: g.ID, Err: g.Err}
 	fields := task.RecordFields
 	if from := p.Operator(g.ID.Channel.Source.Operator); from != nil {
-		if s := from.Stream(g.ID.Channel.Stream); s != nil {
+		if s := from.Stream(g.Stream); s != nil {
 			fields = s.Fields
 		}
 	}

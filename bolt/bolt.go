@@ -53,7 +53,7 @@ type Bolt interface {
 // for all of them. It takes at least one tuple of the batch; those that it leaves come again in the next call. A tuple is taken
 // as soon as Next or Take has gone to it: to stop early, decide before calling them.
 //
-// ExecuteFrame must emit the same tuples, ask its Context for the same and reach the same state as calls of Execute would: a restored task
+// ExecuteFrame must emit the same tuples in the same order, also across streams, ask its Context for the same and reach the same state as calls of Execute would: a restored task
 // gets the same tuples in other batches. The runtime calls Execute instead where it handles each tuple by itself: for an operator
 // with retries or a policy for errors, for a step of a Chain, and under strategy acker. An error of ExecuteFrame fails the topology, unless
 // Outage has made it. Its message id is that of the last tuple taken. So a panic may restart the task more than once, up to its
@@ -139,6 +139,9 @@ type RenameSafe interface {
 type Context interface {
 	// Task returns the task's identity.
 	Task() Task
+	// Parallel returns how many tasks an operator of the topology has, or 0 if there is none of that name. A bolt needs
+	// that of a reader to choose among its tasks, as with tuple.Row's To.
+	Parallel(operator string) int
 	// State holds the task's keyed state; see state.Open.
 	State() *state.Store
 	// Now returns the time. It is recorded in the task log, so that a replay returns the same.

@@ -4,7 +4,7 @@
 //
 // # Nouns
 //
-//   - A channel leads from one source task to one target task, on one stream. Its items (tuples,
+//   - A channel leads from one source task to one target task. Its items (tuples,
 //     watermarks and other marks of package tuple) are numbered 1, 2, 3 …
 //   - A Frame is consecutive items of one channel in one message.
 //   - A Signal is a message between the two ends of a channel: hello, high-water mark, ACK, ASK,

@@ -4,7 +4,7 @@
 //
 // An [Alias] is a task's logical name, "count.3". It outlives restarts; an [Incarnation] is the number of a start.
 //
-// A [Channel] is a virtual channel, "split.1>count.3": the tuples of one stream from one source task to one target
+// A [Channel] is a virtual channel, "split.1>count.3": the tuples from one source task to one target
 // task, over whatever connection carries them today.
 //
 // An [ID] is a message id, "split.1>count.3#42": a channel and a [Seq], which counts 1, 2, 3 … without holes.

@@ -117,6 +117,7 @@ type (
 		fields   []string
 		name     string
 		pick     PickFunc
+		pickMany MulticastFunc
 	}
 )
 
@@ -212,6 +213,13 @@ func (n *Node) AlignedTick(every time.Duration) *Node {
 // it emits later may then come late. Without this event time waits for every source.
 func (n *Node) IdleAfter(d time.Duration) *Node {
 	n.op.IdleAfter, n.idles = d, true
+	return n
+}
+
+// Rate limits a spout to so many tuples a second, which its tasks share evenly. A restored task is not held back until
+// it has recovered. A deploy may change the rate. The default is 0, which sets no limit.
+func (n *Node) Rate(perSecond float64) *Node {
+	n.op.Rate = perSecond
 	return n
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -137,6 +138,9 @@ func (c *compiler) operator(n *Node, override map[string]int) {
 	o.LogAhead = c.logsAhead(at, n)
 	if n.idles && (!n.isSpout || o.IdleAfter < time.Millisecond) {
 		c.fail(at, "IdleAfter(%v): it is for a spout, and at least 1ms", o.IdleAfter)
+	}
+	if o.Rate != 0 && (!n.isSpout || o.Rate < 0 || math.IsNaN(o.Rate)) {
+		c.fail(at, "Rate(%g): it is for a spout, and at least 0", o.Rate)
 	}
 	if len(n.policies) > 0 {
 		o.OnError = n.policies[0]
@@ -385,9 +389,9 @@ func (c *compiler) inputs(o *Operator, n *Node) {
 		}
 		e := &Edge{
 			From: s.Operator, Stream: s, To: o, Input: len(o.Inputs),
-			Grouping: in.grouping, Fields: c.key(at, in, s), Name: in.name, Pick: in.pick,
+			Grouping: in.grouping, Fields: c.key(at, in, s), Name: in.name, Pick: in.pick, PickMany: in.pickMany,
 		}
-		if in.grouping == Custom {
+		if in.grouping == Custom || in.grouping == Multicast {
 			c.custom(at, in)
 		}
 		s.Edges = append(s.Edges, e)
@@ -447,7 +451,7 @@ func (c *compiler) key(at Error, in input, s *Stream) (key []int) {
 }
 
 func (c *compiler) custom(at Error, in input) {
-	if in.pick == nil {
+	if in.pick == nil && in.pickMany == nil {
 		c.fail(at, "the custom grouping's function is nil: give one that picks the target")
 	}
 	if !msgid.ValidName(in.name) {

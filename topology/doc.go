@@ -30,6 +30,7 @@
 //	Global          the first task
 //	Direct          the task that the emitter names
 //	Custom          the task that a function picks
+//	Multicast       the tasks that a function picks: one, several or none
 //
 // Operators may be declared in any order, a bolt before the streams it reads; the graph must have no cycle. Build makes one
 // bolt of each operator and closes it, to check that it implements the interfaces that its declaration needs, such as

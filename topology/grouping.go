@@ -30,9 +30,13 @@ const (
 	// Keyed sends the tuples with equal keys to the same task. The emitter computes the key, which need not be a field,
 	// and gives its hash by tuple.Row's Key.
 	Keyed
+	// Multicast lets a function of the topology pick any number of tasks.
+	Multicast
 )
 
-var groupings = [...]string{"shuffle", "group by", "partial key", "all", "global", "direct", "custom", "local or shuffle", "by key"}
+var groupings = [...]string{
+	"shuffle", "group by", "partial key", "all", "global", "direct", "custom", "local or shuffle", "by key", "multicast",
+}
 
 // String returns the grouping in words, such as "group by".
 func (g Grouping) String() string { return inWords("grouping", int(g), groupings[:]...) }
@@ -49,3 +53,12 @@ func inWords(kind string, n int, words ...string) string {
 // source task's goroutine, once a tuple. Its answer must follow from the row alone, since replay asks again, and
 // several source tasks call it at the same time: so it keeps no state. It must not keep row.
 type PickFunc = func(row *tuple.Row, targets int) int
+
+// A MulticastFunc is a custom grouping with any number of targets. It appends their indices to dst, and returns that.
+// A task that it names twice gets the tuple twice. It has the duties of a PickFunc.
+type MulticastFunc = func(dst []int, row *tuple.Row, targets int) []int
+
+// Multicast reads from, and pick chooses the targets of each tuple: one, several or none. The name is as for Custom.
+func (n *Node) Multicast(from, name string, pick MulticastFunc) *Node {
+	return n.read(input{from: from, grouping: Multicast, name: name, pickMany: pick})
+}

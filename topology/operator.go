@@ -8,6 +8,7 @@ import (
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/state"
+	"github.com/askback/askback/tuple"
 )
 
 // MaxParallel is the greatest number of tasks of one operator.
@@ -43,9 +44,13 @@ type Operator struct {
 	Disk    *state.Disk // where its keyed state lives; nil: in memory. The plan's version covers only whether it is nil
 	Standby bool        // each of its tasks has a standby. Not in the plan's version
 
+	Rate float64 // of a spout: tuples a second at most, of all its tasks; 0: no limit. Not in the plan's version
+
 	LogAhead bool // a spout stores its tuples before it sends them. Not in the plan's version
 
 	Tasks []*Task // by index of their alias
+
+	emitted []tuple.Stream // Streams, as a cursor knows them
 
 	typed *meaning.Operator // of an operator of package stream; it is hashed in place of Semantics, Tick and the fields
 }

@@ -2,10 +2,13 @@ package topology
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/stored/meaning"
 	"github.com/askback/askback/msgid"
+	"github.com/askback/askback/tuple"
 )
 
 // MaxChannels is the greatest number of virtual channels of one plan.
@@ -34,7 +37,8 @@ type Task struct {
 	Out      []*Channel // stream by stream, edge by edge, then by index of the target
 }
 
-// A Channel is a virtual channel: the tuples that one source task sends to one target task on one stream.
+// A Channel is a virtual channel: the tuples that one source task sends to one target task. There is one
+// for each stream between them; see Carrier.
 type Channel struct {
 	Number         uint32 // its index in Plan.Channels
 	ID             msgid.Channel
@@ -42,6 +46,11 @@ type Channel struct {
 	Source, Target *Task
 	In             int // its index in Target.In
 	Out            int // its index in Source.Out
+
+	// Carrier is the first channel between the same two tasks; mostly it is this one. The tuples of all their streams
+	// travel on it, and so keep their order. The other channels have only watermarks and their end. A step of a
+	// table gets each stream on its own channel, since rounds give its changes their order.
+	Carrier *Channel
 }
 
 // Sink reports whether no operator of the user's reads the task's output.
@@ -106,6 +115,9 @@ func (p *Plan) Channel(number uint32) *Channel {
 // number makes and numbers the tasks and channels of resolved operators.
 func (p *Plan) number() {
 	for _, o := range p.Operators {
+		for _, s := range o.Streams {
+			o.emitted = append(o.emitted, tuple.Stream{Name: s.Name, Fields: s.Fields})
+		}
 		for i := range o.Parallel {
 			t := &Task{Number: len(p.Tasks), Alias: msgid.Alias{Operator: o.Name, Index: i}, Operator: o}
 			o.Tasks = append(o.Tasks, t)
@@ -131,6 +143,52 @@ func (p *Plan) number() {
 			}
 		}
 	}
+	for _, t := range p.Tasks {
+		t.chooseCarriers()
+	}
+}
+
+// chooseCarriers sets the Carrier of each input.
+func (t *Task) chooseCarriers() {
+	shares := len(t.Operator.Inputs) > 1 && t.Operator.keepsOrder()
+	first := map[*Task]*Channel{}
+	for _, c := range t.In {
+		c.Carrier = c
+		if !shares || c.Source.Operator.System {
+			continue
+		}
+		if first[c.Source] == nil {
+			first[c.Source] = c
+		}
+		c.Carrier = first[c.Source]
+	}
+}
+
+// keepsOrder reports whether the operator gets the streams of one task in the order in which that has emitted on them.
+func (o *Operator) keepsOrder() bool {
+	inRounds := func(s meaning.Step) bool {
+		return s.Kind.HasRows() || s.Kind == meaning.Rounds || s.Kind == meaning.TableEnrich
+	}
+	return !o.System && (o.typed == nil || !slices.ContainsFunc(o.typed.Steps, inRounds))
+}
+
+// Origin returns where the items of a frame come from, given the number of its first one.
+func (c *Channel) Origin(first msgid.Seq) tuple.Origin {
+	return tuple.Origin{Channel: &c.ID, First: first, Fields: c.Edge.Stream.Fields, Streams: c.Edge.From.emitted}
+}
+
+// EdgeOf returns the subscription by which a tuple of the channel has come.
+func (c *Channel) EdgeOf(t tuple.Tuple) *Edge {
+	fields := t.Fields()
+	if fields == c.Edge.Stream.Fields {
+		return c.Edge
+	}
+	for _, e := range c.Edge.To.Inputs {
+		if e.Stream.Fields == fields {
+			return e
+		}
+	}
+	return c.Edge
 }
 
 // connect adds the channels of one edge and joins them to their sources.

@@ -126,7 +126,7 @@ func (e *Edge) grouping() string {
 		}
 		words += " " + e.Stream.Fields.Names()[field]
 	}
-	if e.Grouping == Custom {
+	if e.Grouping == Custom || e.Grouping == Multicast {
 		words += " " + e.Name
 	}
 	if e.EndsOrder() {

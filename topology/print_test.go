@@ -51,7 +51,7 @@ func TestNames(t *testing.T) {
 		{GroupBy.String(), "group by"},
 		{Custom.String(), "custom"},
 		{LocalOrShuffle.String(), "local or shuffle"},
-		{Grouping(9).String(), "grouping 9"},
+		{Grouping(99).String(), "grouping 99"},
 		{New("wordcount").Name(), "wordcount"},
 	} {
 		if test.got != test.want {

@@ -9,8 +9,11 @@ import (
 	"github.com/askback/askback/tuple"
 )
 
-// AllTargets is the result of Pick for a tuple that goes to every target.
-const AllTargets = -1
+// The results of Pick for a tuple that does not go to one target.
+const (
+	AllTargets  = -1 // it goes to every target
+	SomeTargets = -2 // it goes to those of Picked
+)
 
 // A Router picks the targets of the tuples that one source task emits along one edge. Its state is part of the
 // task's checkpoint: after SetState it picks as it did before. It belongs to the task's goroutine.
@@ -21,6 +24,7 @@ type Router struct {
 	field    int    // the key field if there is one only, else -1
 	source   int    // the index of the source task
 	outs     []*Channel
+	picked   []int // Multicast: the targets of the last row
 
 	// Shuffle: the next target. LocalOrShuffle: the next one's index in near.targets. Invariant: below their number.
 	next, marked uint32
@@ -74,8 +78,8 @@ func NewRouter(e *Edge, source *Task) *Router {
 // Outs returns the channel to each target.
 func (r *Router) Outs() []*Channel { return r.outs }
 
-// Pick returns the index of the target of a row, or AllTargets. The row must have all the fields of its stream.
-// It fails, with ErrTarget, only on a Direct, a Keyed or a Custom edge. It does not allocate.
+// Pick returns the index of the target of a row, AllTargets or SomeTargets. The row must have all the fields of its
+// stream. It fails, with ErrTarget, only on a Direct, Keyed, Custom or Multicast edge. It does not allocate.
 func (r *Router) Pick(row *tuple.Row) (target int, err error) {
 	switch r.grouping {
 	case Shuffle:
@@ -101,6 +105,8 @@ func (r *Router) Pick(row *tuple.Row) (target int, err error) {
 		return r.direct(row)
 	case Custom:
 		return r.custom(row)
+	case Multicast:
+		return SomeTargets, r.multicast(row)
 	}
 	return 0, nil // Global
 }
@@ -169,10 +175,29 @@ func (r *Router) direct(row *tuple.Row) (int, error) {
 func (r *Router) custom(row *tuple.Row) (int, error) {
 	task := r.edge.Pick(row, int(r.n))
 	if uint64(task) >= r.n {
-		return 0, fmt.Errorf("%w: stream %q: grouping %s picked %d: %s has tasks 0 to %d", ErrTarget, r.edge.Stream, r.edge.Name, task, r.edge.To.Name, r.n-1)
+		return 0, r.badPick(task)
 	}
 	return task, nil
 }
+
+func (r *Router) multicast(row *tuple.Row) error {
+	// The function may return a list of its own, which must not become the next dst.
+	r.picked = append(r.picked[:0], r.edge.PickMany(r.picked[:0], row, int(r.n))...)
+	for _, task := range r.picked {
+		if uint64(task) >= r.n {
+			return r.badPick(task)
+		}
+	}
+	return nil
+}
+
+func (r *Router) badPick(task int) error {
+	return fmt.Errorf("%w: stream %q: grouping %s picked %d: %s has tasks 0 to %d",
+		ErrTarget, r.edge.Stream, r.edge.Name, task, r.edge.To.Name, r.n-1)
+}
+
+// Picked returns the targets of the row for which Pick has returned SomeTargets. They are valid until the next Pick.
+func (r *Router) Picked() []int { return r.picked }
 
 // Stateful reports whether Pick depends on earlier picks: only then Mark and Rollback have an effect.
 func (r *Router) Stateful() bool {

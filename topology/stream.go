@@ -33,9 +33,10 @@ type Edge struct {
 	To       *Operator
 	Input    int // its index in To.Inputs
 	Grouping Grouping
-	Fields   []int    // for GroupBy and PartialKey: the indices in Stream.Fields of the key
-	Name     string   // for Custom: names the function in the plan's version
-	Pick     PickFunc // for Custom
+	Fields   []int         // for GroupBy and PartialKey: the indices in Stream.Fields of the key
+	Name     string        // for Custom and Multicast: names the function in the plan's version
+	Pick     PickFunc      // for Custom
+	PickMany MulticastFunc // for Multicast
 }
 
 // Targets returns how many tasks of To can be sent to: the first only for Global, else all of them.

@@ -1,6 +1,7 @@
 package tuple
 
 import (
+	"bytes"
 	"errors"
 	"slices"
 
@@ -8,7 +9,7 @@ import (
 	"github.com/askback/askback/msgid"
 )
 
-// A Batch is one or more tuples that follow each other in a frame, without a mark between them:
+// A Batch is one or more tuples of one stream that follow each other in a frame, without a mark between them:
 //
 //	for b.Next() {
 //		words = append(words, b.Tuple().Bytes(0))
@@ -39,7 +40,10 @@ func (b *Batch) Next() bool {
 		b.begun = true
 		return true
 	}
-	if c.err != nil || c.end >= len(c.b) || c.b[c.end] == controlByte {
+	if c.err != nil || c.end >= len(c.b) {
+		return false
+	}
+	if c.tag == nil && c.b[c.end] == controlByte || c.tag != nil && !bytes.HasPrefix(c.b[c.end:], c.tag) {
 		return false
 	}
 	item, _ := c.Next() // the cursor returns its error again at the next call
@@ -77,7 +81,7 @@ func (b *Batch) Take(most int) int {
 	copy(b.at[1:], c.at[:c.n])
 	n := 1
 	for n < most && c.err == nil {
-		if n += b.scan(n, most); n == most || c.want < 0 || !b.Next() {
+		if n += b.scan(n, most); n == most || c.origin.Fields == nil || !b.Next() {
 			break
 		}
 		at := b.at[n*(c.n+1):] // a tuple with a long or a nested value
@@ -92,7 +96,7 @@ func (b *Batch) Take(most int) int {
 // scan goes over the tuples after the n-th one as long as each of their values has its width in its first byte. It returns how many they are.
 func (b *Batch) scan(n, most int) int {
 	c, each := b.c, b.fields+1
-	if b.fields > 15 {
+	if b.fields > 15 || c.tag != nil {
 		return 0
 	}
 	at := b.at[n*each : most*each]

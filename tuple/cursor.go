@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/askback/askback/internal/codec/lane"
 	"github.com/askback/askback/internal/codec/wire"
 	"github.com/askback/askback/msgid"
 )
@@ -37,6 +38,10 @@ type Cursor struct {
 	seq    msgid.Seq
 	err    error // the first error of a reader of the current tuple
 	failed error // the error of Next, after which the rest of the payload is unusable
+
+	// While the current tuple has a tag, origin.Fields are those of its stream, and want sends the next item to slow.
+	tag []byte  // nil if it has none
+	own *Fields // those of the channel's stream
 }
 
 // Origin is where a payload comes from.
@@ -44,17 +49,32 @@ type Origin struct {
 	Channel *msgid.Channel // the channel that it travelled; nil if none
 	First   msgid.Seq      // the sequence number of its first item
 	Fields  *Fields        // the fields of the channel's stream; nil takes tuples of any width, and then no field has a name
+
+	// Streams are those of the source's operator, in their order. A channel may carry tuples of any of them. Without
+	// the list, such a tuple has no name for its stream or its fields.
+	Streams []Stream
+}
+
+// A Stream is a kind of tuple that an operator emits.
+type Stream struct {
+	Name   string
+	Fields *Fields
 }
 
 // Reset goes to the front of a payload.
 func (c *Cursor) Reset(payload []byte, o Origin) {
-	*c = Cursor{b: payload, at: c.at, want: -1, origin: o, seq: o.First - 1}
-	if o.Fields != nil {
-		c.want = o.Fields.Len()
-	}
+	*c = Cursor{b: payload, at: c.at, want: widthOf(o.Fields), origin: o, own: o.Fields, seq: o.First - 1}
 	if uint64(len(payload)) > math.MaxUint32 {
 		c.failed = fmt.Errorf("%w: %d bytes", ErrTooLarge, len(payload))
 	}
+}
+
+// widthOf returns how many fields a tuple must have; -1 is any number.
+func widthOf(f *Fields) int {
+	if f == nil {
+		return -1
+	}
+	return f.Len()
 }
 
 // Next goes to the next item, checks all of it, and returns its kind: None when the payload has ended. After an
@@ -111,7 +131,8 @@ func (c *Cursor) View(r *Row) {
 // Tuple returns the current item as a tuple. It is a view: it shows the item that the cursor is at.
 func (c *Cursor) Tuple() Tuple { return Tuple{c} }
 
-// Start returns where in the payload the current item begins, in bytes.
+// Start returns where in the payload the current item begins, in bytes. A tuple of another stream than the channel's
+// begins behind the tag that names its stream.
 func (c *Cursor) Start() int { return c.start }
 
 // Offset returns how many bytes of the payload are consumed, the current item included.
@@ -136,9 +157,14 @@ func (c *Cursor) Root() uint64 {
 	return binary.BigEndian.Uint64(c.b[c.start+2:])
 }
 
-// slow is Next for marks, for long tuples, for the first tuple of its width, and for what is not an item.
+// slow is Next for marks, for tuples with a tag, for long tuples, for the first tuple of its width, and for what is
+// not an item.
 func (c *Cursor) slow() (Item, error) {
-	b, p := c.b, c.end
+	start, ok := c.passTag()
+	if !ok {
+		return c.fail(ErrMalformed)
+	}
+	b, p := c.b, start
 	if p += keySize(b[p:]); p == c.end && b[p] == controlByte {
 		n, item, err := skipControl(b[p:])
 		if err != nil {
@@ -152,8 +178,8 @@ func (c *Cursor) slow() (Item, error) {
 	if err != nil {
 		return c.fail(err)
 	}
-	if c.want >= 0 && n != c.want {
-		return c.fail(fmt.Errorf("%w: %d, its stream has %d (%s)", ErrFieldCount, n, c.want, c.origin.Fields))
+	if want := widthOf(c.origin.Fields); want >= 0 && n != want {
+		return c.fail(fmt.Errorf("%w: %d, its stream has %d (%s)", ErrFieldCount, n, want, c.origin.Fields))
 	}
 	if n > len(c.at) {
 		c.at = make([]uint32, n)
@@ -164,9 +190,39 @@ func (c *Cursor) slow() (Item, error) {
 			return c.fail(err)
 		}
 	}
-	c.start, c.end, c.n = c.end, p, n
+	c.start, c.end, c.n = start, p, n
 	c.seq++
 	return Data, nil
+}
+
+// passTag turns the cursor to the stream of the next item, and returns where that begins behind its tag. It reports
+// false for the tag of a stream that the source does not have.
+func (c *Cursor) passTag() (start int, ok bool) {
+	if c.tag != nil {
+		c.tag, c.origin.Fields, c.want = nil, c.own, widthOf(c.own)
+	}
+	stream, size := lane.ReadTag(c.b[c.end:])
+	if size == 0 {
+		return c.end, true
+	}
+	c.tag, c.origin.Fields, c.want = c.b[c.end:c.end+size], nil, math.MaxInt
+	if stream < len(c.origin.Streams) {
+		c.origin.Fields = c.origin.Streams[stream].Fields
+	}
+	return c.end + size, stream < len(c.origin.Streams) || c.origin.Streams == nil
+}
+
+// stream returns the name of the current tuple's stream.
+func (c *Cursor) stream() string {
+	if ch := c.origin.Channel; ch != nil && c.tag == nil {
+		return ch.Stream
+	}
+	for _, s := range c.origin.Streams {
+		if s.Fields == c.origin.Fields {
+			return s.Name
+		}
+	}
+	return ""
 }
 
 // moveTo makes a tuple that was checked the current item. At holds where it begins, and where each of its fields does.

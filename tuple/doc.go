@@ -6,7 +6,8 @@
 //
 // A payload is the content of a frame: items one after another, each with a sequence number. An [Item] is a tuple, an
 // end mark, a watermark, a root or a sample; marks begin with the one byte that msgpack never uses. So does the hash of a
-// key, which may stand before a tuple as a part of its item; see Tuple.KeyHash.
+// key, which may stand before a tuple as a part of its item; see Tuple.KeyHash. And so does the tag that names a
+// tuple's stream, where one channel carries several.
 //
 // A [Cursor] walks over a payload. At each tuple it gives a [Tuple]: a view, which decodes only the fields that are read.
 //

@@ -64,7 +64,8 @@ func Skip(b []byte) (n int, item Item, err error) {
 	if len(b) == 0 {
 		return 0, None, nil
 	}
-	if n = keySize(b); n == 0 && b[0] == controlByte {
+	_, n = lane.ReadTag(b)
+	if n += keySize(b[n:]); n == 0 && b[0] == controlByte {
 		return skipControl(b)
 	}
 	count, n, err := tupleHeader(b, n)
@@ -106,7 +107,7 @@ func skipControl(b []byte) (n int, item Item, err error) {
 		return 0, None, ErrTruncated
 	case b[1] == endByte:
 		return endSize, End, nil
-	case b[1] == lane.KeyByte: // and no tuple behind it
+	case b[1] == lane.KeyByte, b[1] == lane.TagByte && len(b) < 4: // and no tuple behind it
 		return 0, None, ErrTruncated
 	case b[1] != watermarkByte && b[1] != rootByte && b[1] != lane.SampleByte:
 		return 0, None, ErrMalformed

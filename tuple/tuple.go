@@ -51,7 +51,8 @@ func (t Tuple) Len() int { return t.c.n }
 // Err returns the first error of a reader since the cursor came to this tuple.
 func (t Tuple) Err() error { return t.c.err }
 
-// ID returns the tuple's message id.
+// ID returns the tuple's message id. All streams from one task to another share the channel of the first, and so
+// its numbers. Ask Stream for the stream of the tuple.
 func (t Tuple) ID() msgid.ID {
 	id := msgid.ID{Seq: t.c.seq}
 	if ch := t.c.origin.Channel; ch != nil {
@@ -69,12 +70,7 @@ func (t Tuple) Source() msgid.Alias {
 }
 
 // Stream returns the stream that the tuple was emitted on; "" is the default stream.
-func (t Tuple) Stream() string {
-	if ch := t.c.origin.Channel; ch != nil {
-		return ch.Stream
-	}
-	return ""
-}
+func (t Tuple) Stream() string { return t.c.stream() }
 
 // Fields returns the names of the fields, nil if they are not known.
 func (t Tuple) Fields() *Fields { return t.c.origin.Fields }

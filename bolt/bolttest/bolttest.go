@@ -148,6 +148,9 @@ type Context struct {
 	Who  bolt.Task
 	Time time.Time // the result of Now; a test may set it at any time
 
+	// Tasks has the results of Parallel for other operators than the bolt's own. A test sets it before Prepare.
+	Tasks map[string]int
+
 	state *state.Store
 	rand  *rand.Rand
 }
@@ -166,6 +169,14 @@ func NewContext(operator string, index, parallel int) *Context {
 
 // Task returns Who.
 func (c *Context) Task() bolt.Task { return c.Who }
+
+// Parallel returns the number of tasks in Who, or in Tasks.
+func (c *Context) Parallel(operator string) int {
+	if operator == c.Who.Alias.Operator {
+		return c.Who.Parallel
+	}
+	return c.Tasks[operator]
+}
 
 // State returns the keyed state, empty at first.
 func (c *Context) State() *state.Store { return c.state }

@@ -14,7 +14,6 @@ import (
 	"maps"
 	"os"
 	"slices"
-	"time"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/cli"
@@ -30,7 +29,7 @@ func main() {
 		Name:  "storm",
 		About: "Counts the words of a repeated sentence, with a spout and three bolts.",
 		Flags: func(f *flag.FlagSet) {
-			f.Uint64Var(&total, "sentences", 5000, "`number` of sentences to emit, about a thousand a second")
+			f.Uint64Var(&total, "sentences", 5000, "`number` of sentences to emit, a thousand a second")
 		},
 		Build: func([]string) (topology.Topology, error) { return build(total, os.Stdout), nil },
 	}.Main()
@@ -39,7 +38,8 @@ func main() {
 // build declares the topology. Each task gets its own spout or bolt from the function given here.
 func build(total uint64, output io.Writer) *topology.Builder {
 	b := topology.New("storm")
-	b.Spout("sentences", spout.Func(func() spout.Spout { return &sentences{total: total} })).Fields("sentence")
+	b.Spout("sentences", spout.Func(func() spout.Spout { return &sentences{total: total} })).
+		Rate(1000).Fields("sentence")
 	b.Bolt("split", func() bolt.Bolt { return split{} }).Parallel(2).Shuffle("sentences").Fields("word")
 	b.Bolt("count", func() bolt.Bolt { return &count{} }).Parallel(2).GroupBy("split", "word").Fields("word", "n")
 	b.Bolt("report", func() bolt.Bolt { return &report{output: output} }).Global("count")
@@ -47,17 +47,11 @@ func build(total uint64, output io.Writer) *topology.Builder {
 }
 
 // sentences is the spout. Instead of ack and fail it has a position, from which it can emit again.
-type sentences struct {
-	emitted, total uint64
-	replaying      bool
-}
+type sentences struct{ emitted, total uint64 }
 
 func (s *sentences) Next(_ context.Context, out spout.Emitter) error {
 	if s.emitted >= s.total {
 		return io.EOF
-	}
-	if !s.replaying {
-		time.Sleep(time.Millisecond) // only so that there is time to watch
 	}
 	s.emitted++
 	return out.Row().String("to be or not to be").Emit()
@@ -74,9 +68,6 @@ func (s *sentences) Seek(position []byte) error {
 	s.emitted = binary.BigEndian.Uint64(position)
 	return nil
 }
-
-// Hurry is optional. It is on while a restored task repeats its output.
-func (s *sentences) Hurry(on bool) { s.replaying = on }
 
 // Progress is optional. It lets --kill spread its kills over the input.
 func (s *sentences) Progress() (done, total int64) {

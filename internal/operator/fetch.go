@@ -73,7 +73,8 @@ func (x *Instance) tablesOf(in *Input, onDisk bool) (tables []Table) {
 
 // A fetcher fetches for one input by key.
 type fetcher struct {
-	tables      []Table // of the steps that read the input
+	fields      *tuple.Fields // of its input; a frame may also carry the tuples of others
+	tables      []Table       // of the steps that read the input
 	take        func(tuple.Tuple) error
 	cursor      tuple.Cursor
 	keys, texts keyed.KeyList
@@ -84,7 +85,7 @@ type fetcher struct {
 
 // newFetcher makes that of a frame's input; nil if there is nothing to fetch, or the frame has no tuple.
 func (x *Instance) newFetcher(payload []byte, from tuple.Origin) *fetcher {
-	f := new(fetcher)
+	f := &fetcher{fields: from.Fields}
 	if f.cursor.Reset(payload, from); !f.next() {
 		return nil
 	}
@@ -127,13 +128,13 @@ func (f *fetcher) read(payload []byte, from tuple.Origin) {
 	}
 }
 
-// next goes to the next tuple, and reports whether there is one.
+// next goes to the next tuple of the input, and reports whether there is one.
 func (f *fetcher) next() bool {
 	for {
 		switch item, err := f.cursor.Next(); {
 		case err != nil || item == tuple.None:
 			return false
-		case item == tuple.Data:
+		case item == tuple.Data && f.cursor.Tuple().Fields() == f.fields:
 			return true
 		}
 	}

@@ -36,6 +36,7 @@
 //	I18 a start takes an exact way if there is one, repeats output only on request,
 //	    and advises a restore only if one can be had
 //	I19 a read of state shows all that earlier reads have shown, and nothing that is undone later
+//	I20 a task consumes the tuples of another in the order in which that has emitted them, across streams
 //
 // and a deploy must keep its promise: after a drain no task repeats anything, and sinks have committed all (deploy.go); a changed
 // program that diverges leaves no trace, and the one before goes on (trial.go);
@@ -95,6 +96,12 @@
 // befall whole bundles, and each worker learns in its own time that a task has moved.
 //
 //	go test ./internal/sim -run 'TestBundles$' -seeds 20000 -timeout 2h -v
+//
+// # Streams
+//
+// The shapes in streams.go have several streams between two tasks.
+//
+//	go test ./internal/sim -run 'TestStreams$' -seeds 20000 -timeout 2h -v
 //
 // # Grants
 //

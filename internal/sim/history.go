@@ -18,7 +18,7 @@ type moment struct {
 	kind  momentKind
 	port  int    // input: index among the task's channels
 	seq   uint64 // tuple: its number on the channel
-	value uint64 // tick, now, rand, luck; watermark: its time
+	value uint64 // tick, now, rand, luck; watermark: its time; tuple: see streamMark
 	data  []byte // tuple: its bytes
 }
 

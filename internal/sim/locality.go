@@ -28,7 +28,7 @@ const LocalUnrecorded Bug = "local_unrecorded"
 func (t *twin) follow(outs []*topology.Channel, item []byte) (int, error) {
 	for k, ch := range outs {
 		got := t.got[ch.Number]
-		if n := len(t.items[ch.Number]); n < len(got) && bytes.Equal(got[n], item) {
+		if n := len(t.items[firstBetween(ch).Number]); n < len(got) && bytes.Equal(got[n], item) {
 			return k, nil
 		}
 	}

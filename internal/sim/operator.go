@@ -230,7 +230,7 @@ func (o *operator) Execute(_ context.Context, t tuple.Tuple, out bolt.Emitter) e
 	o.world.panics()
 	o.fold.load()
 	before := o.fold
-	o.meet(moment{kind: tupleMoment, port: port, seq: seq, data: append([]byte(nil), t.Encoded()...)})
+	o.meet(momentOf(o.plan, t))
 	met := len(o.past)
 	var to output = rows{out}
 	if poison {
@@ -261,6 +261,15 @@ func (b batching) ExecuteFrame(ctx context.Context, tuples *tuple.Batch, out bol
 		err = b.Execute(ctx, tuples.Tuple(), out)
 	}
 	return err
+}
+
+// momentOf returns the moment at which a task meets a tuple.
+func momentOf(task *topology.Task, t tuple.Tuple) moment {
+	id := t.ID()
+	return moment{
+		kind: tupleMoment, port: portOf(task, id), seq: uint64(id.Seq),
+		value: streamMark(id.Channel.Stream, t.Stream()), data: slices.Clone(t.Encoded()),
+	}
 }
 
 // portOf returns by which input a tuple has come.

@@ -184,7 +184,7 @@ func (w *World) judgeTask(s *slot, items [][][]byte) error {
 	var lost []loss
 	skip := func(ch *topology.Channel, to int) error {
 		for k := next[ch.In]; k < to; k++ {
-			item := items[ch.Number][k]
+			_, item := untag(ch, items[ch.Number][k])
 			if _, mark := markIn(item); mark {
 				continue
 			}
@@ -202,15 +202,21 @@ func (w *World) judgeTask(s *slot, items [][][]byte) error {
 		switch m := past[d.at]; m.kind {
 		case tupleMoment:
 			ch, k := s.task.In[m.port], int(m.seq)
-			switch carried := items[ch.Number]; {
+			carried, own, sent := items[ch.Number], ch, []byte(nil)
+			if k <= len(carried) {
+				own, sent = untag(ch, carried[k-1])
+			}
+			switch {
 			case k <= next[m.port]:
 				return fmt.Errorf("%v#%d is in its history again, or too late", ch.ID, k)
 			case ch.Edge.Stream.Name == topology.DeadStream: // see judgeDead
 				w.met[ch.Number] = append(w.met[ch.Number], m.data)
 			case k > len(carried):
 				return fmt.Errorf("%v#%d is in its history, but its source has emitted %d", ch.ID, k, len(carried))
-			case !bytes.Equal(carried[k-1], m.data):
-				return fmt.Errorf("%v#%d is %x in its history, its source has emitted %x", ch.ID, k, m.data, carried[k-1])
+			case !bytes.Equal(sent, m.data):
+				return fmt.Errorf("%v#%d is %x in its history, its source has emitted %x", ch.ID, k, m.data, sent)
+			case m.value != streamMark(ch.ID.Stream, own.ID.Stream):
+				return fmt.Errorf("%v#%d has another stream in its history than %q", ch.ID, k, own.ID.Stream)
 			default:
 				if err := skip(ch, k-1); err != nil {
 					return err
@@ -218,7 +224,7 @@ func (w *World) judgeTask(s *slot, items [][][]byte) error {
 			}
 			next[m.port] = k
 			if err = timeline.consume(m.port, m.seq); err == nil {
-				err = f.tuple(ch, m.data)
+				err = f.tuple(own, m.data)
 			}
 		case tickMoment:
 			f.tick(int64(m.value))
@@ -396,7 +402,7 @@ func (w *World) newTwin(t *topology.Task, items [][][]byte) *twin {
 		if ch.Edge.Stream.Name != topology.DeadStream {
 			items[ch.Number] = [][]byte{}
 			if ch.Edge.Grouping == topology.LocalOrShuffle {
-				x.got[ch.Number] = w.gotBy(ch)
+				x.got[ch.Number] = w.gotBy(firstBetween(ch))
 			}
 		}
 	}
@@ -425,8 +431,8 @@ func (s *twinStream) Take(r *tuple.Row) error {
 			return err
 		}
 		for i, ch := range router.Outs() {
-			if i == k || k == topology.AllTargets {
-				s.items[ch.Number] = append(s.items[ch.Number], bytes.Clone(r.Encoded()))
+			if i == k || k == topology.AllTargets || k == topology.SomeTargets && slices.Contains(router.Picked(), i) {
+				s.send(ch, r.Encoded())
 			}
 		}
 	}

@@ -114,7 +114,7 @@ func (r *recorder) run(m moment, f func() error) error {
 // Execute implements bolt.Bolt.
 func (r *recorder) Execute(ctx context.Context, t tuple.Tuple, out bolt.Emitter) error {
 	r.id = t.ID()
-	m := moment{kind: tupleMoment, port: portOf(r.plan, r.id), seq: uint64(r.id.Seq), data: append([]byte(nil), t.Encoded()...)}
+	m := momentOf(r.plan, t)
 	out = r.k.emitter(out)
 	err := r.run(m, func() error {
 		r.noteAnswers()

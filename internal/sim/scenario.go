@@ -41,7 +41,7 @@ const (
 )
 
 // Bugs lists all bugs that can be planted.
-var Bugs = slices.Concat([]Bug{PurgeTooEarly, EagerRemoval, NoTrial, LocalUnrecorded, Unlogged}, CoreBugs, TypedBugs, TimeBugs, TimerBugs, PartitionBugs, HandoverBugs, TroubleBugs,
+var Bugs = slices.Concat([]Bug{PurgeTooEarly, EagerRemoval, NoTrial, LocalUnrecorded, Unlogged, StreamsApart}, CoreBugs, TypedBugs, TimeBugs, TimerBugs, PartitionBugs, HandoverBugs, TroubleBugs,
 	[]Bug{lifecycle.OneLook, lifecycle.NoHold, lifecycle.OneProof},
 	StandbyBugs, ReaderBugs, PowerBugs, bugs.Backtrack, ack.Bugs, AckerBugs, barrier.Bugs)
 

@@ -81,7 +81,7 @@ func (k *kit) bolt(name string, l *logic) *topology.Node {
 }
 
 // Shapes are all shapes. Those that can be of rows stand in front.
-var Shapes = slices.Concat(foldedShapes, partitionedShapes)
+var Shapes = slices.Concat(foldedShapes, partitionedShapes, streamShapes)
 
 // foldedShapes are those whose histories the oracle folds again. ScenarioOf chooses among them.
 var foldedShapes = slices.Concat(untimedShapes, timedShapes, clockedShapes, countedShapes, lookupShapes)

@@ -28,6 +28,9 @@ type stage struct {
 
 // stageOf returns the stage of a plan that has yet to begin.
 func (w *World) stageOf(p *topology.Plan) stage {
+	if w.scenario.Bug == StreamsApart {
+		keepApart(p)
+	}
 	tasks, channels := len(p.Tasks), len(p.Channels)
 	s := stage{
 		plan: p, store: newStore(w.scenario.Settings.SyncLag, w.scenario.Bug), place: make([]int, tasks), memory: make([]memory, tasks),

@@ -63,8 +63,16 @@ func newTimeline(t *topology.Task, items [][][]byte, past history, idle bool, un
 	return l
 }
 
-// untimed reports whether a channel has no event time, and another input of its target has. Where the target assigns event time, all count.
+// untimed reports whether each stream that a channel carries is untimed.
 func (w *World) untimed(ch *topology.Channel) bool {
+	return !slices.ContainsFunc(ch.Target.In, func(in *topology.Channel) bool {
+		return (in == ch || firstBetween(in) == ch) && !w.streamUntimed(in)
+	})
+}
+
+// streamUntimed reports whether a channel's stream has no event time, and another input of its target has. Where the
+// target assigns event time, all count.
+func (w *World) streamUntimed(ch *topology.Channel) bool {
 	if !w.typed() {
 		return false
 	}

@@ -56,7 +56,9 @@ func (c *consumer) inBatch(err error) (text string) {
 // the cursor at the last one that they were given, also in a panic.
 func (c *consumer) pushBatches(b *operator.Batch) error {
 	payload, from, seq := c.work.Frame.Payload(), c.skipped+c.cursor.Offset(), c.cursor.Seq()+1
-	if b == nil || !b.Read(payload[from:]) {
+	// A batch reads tuples without a tag, as those of the stream that the operator has executed last.
+	own := c.cursor.Tuple().Fields() == c.cfg.Task.In[c.work.Input].Edge.Stream.Fields
+	if b == nil || !own || !b.Read(payload[from:]) {
 		return nil
 	}
 	defer func() { c.seek(from+b.Start(b.Current), seq+msgid.Seq(b.Current)) }()

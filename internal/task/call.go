@@ -11,7 +11,6 @@ import (
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/task/guard"
 	"github.com/askback/askback/msgid"
-	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
 )
 
@@ -140,13 +139,9 @@ func (l *loop) position() (text string) {
 // deliver begins the work on the delivered frame, with a cursor before its first item.
 func (l *loop) deliver(cur *tuple.Cursor) {
 	ch, f := l.cfg.Task.In[l.work.Input], &l.work.Frame
-	cur.Reset(f.Payload(), originOf(ch, f.First))
+	cur.Reset(f.Payload(), ch.Origin(f.First))
 	if l.tracker != nil {
 		l.tracker.Deliver(ch.Number, f.Incarnation)
 	}
 	l.outputs.birth = f.Birth
-}
-
-func originOf(ch *topology.Channel, first msgid.Seq) tuple.Origin {
-	return tuple.Origin{Channel: &ch.ID, First: first, Fields: ch.Edge.Stream.Fields}
 }

@@ -71,7 +71,7 @@ func (c *caller) channel() *topology.Channel { return c.loop.cfg.Task.In[c.loop.
 
 // Execute implements bolt.Bolt.
 func (c *caller) Execute(ctx context.Context, t tuple.Tuple, out bolt.Emitter) error {
-	switch e := c.channel().Edge; {
+	switch e := c.channel().EdgeOf(t); {
 	case e.Grouping != topology.GroupBy:
 		c.forOthers(e)
 	case len(e.Fields) == 1:
@@ -84,7 +84,7 @@ func (c *caller) Execute(ctx context.Context, t tuple.Tuple, out bolt.Emitter) e
 
 // ExecuteFrame implements bolt.FrameExecutor.
 func (c *caller) ExecuteFrame(ctx context.Context, tuples *tuple.Batch, out bolt.Emitter) error {
-	if e := c.channel().Edge; e.Grouping == topology.GroupBy {
+	if e := c.channel().EdgeOf(tuples.Tuple()); e.Grouping == topology.GroupBy {
 		c.ForBatch()
 	} else {
 		c.forOthers(e)
@@ -122,7 +122,7 @@ func (c *caller) among(hash uint64) bool {
 	ch, work := c.channel(), &c.loop.work
 	if id := (frameID{int(work.Input), uint64(work.Frame.First)}); c.frame != id {
 		c.frame, c.hashes, c.sorted = id, c.hashes[:0], false
-		c.cursor.Reset(work.Frame.Payload(), originOf(ch, work.Frame.First))
+		c.cursor.Reset(work.Frame.Payload(), ch.Origin(work.Frame.First))
 	}
 	for !c.sorted {
 		if n := len(c.hashes); n > 0 && c.hashes[n-1] == hash {
@@ -133,7 +133,10 @@ func (c *caller) among(hash uint64) bool {
 			slices.Sort(c.hashes)
 			c.sorted = true
 		case item == tuple.Data:
-			c.hashes = append(c.hashes, hashOf(ch.Edge, c.cursor.Tuple()))
+			t := c.cursor.Tuple()
+			if e := ch.EdgeOf(t); e.Grouping == topology.GroupBy {
+				c.hashes = append(c.hashes, hashOf(e, t))
+			}
 		}
 	}
 	_, found := slices.BinarySearch(c.hashes, hash)

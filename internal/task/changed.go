@@ -68,7 +68,7 @@ func (l *loop) checkShape(ch *topology.Channel, f *channel.Frame) {
 		return
 	}
 	var cur tuple.Cursor
-	cur.Reset(f.Payload(), originOf(ch, f.First))
+	cur.Reset(f.Payload(), ch.Origin(f.First))
 	for item, err := cur.Next(); err != nil || item != tuple.None; item, err = cur.Next() {
 		if err != nil || item == tuple.Data {
 			what := fmt.Sprintf("tuples of %v are under way, and the values of this program have other fields", ch.ID)

@@ -75,14 +75,17 @@ type rehearsal struct {
 	contract.NoTask
 	store *state.Store
 	task  bolt.Task
+	plan  *topology.Plan
 }
 
 func rehearsalOf(plan *topology.Plan, op *topology.Operator, was *savepoint.Manifest) rehearsal {
 	return rehearsal{contract.NoTask{}, state.NewStore(), bolt.Task{
 		Topology: was.Topology, Job: was.Job, Alias: op.Tasks[0].Alias, Parallel: op.Parallel,
 		Strategy: plan.Strategy, Rules: int(rules.Latest),
-	}}
+	}, plan}
 }
+
+func (r rehearsal) Parallel(operator string) int { return tasksOf(r.plan, operator) }
 
 func (r rehearsal) Task() bolt.Task     { return r.task }
 func (r rehearsal) State() *state.Store { return r.store }

@@ -168,7 +168,7 @@ func (c *consumer) openFrame() {
 		c.markPoison()
 	}
 	if c.diskErr != nil && c.op.typed != nil { // it reads the entries that the frame will need
-		c.op.typed.Fetch(f.Payload(), originOf(ch, f.First))
+		c.op.typed.Fetch(f.Payload(), ch.Origin(f.First))
 	}
 	c.checkShape(ch, f)
 }
@@ -178,7 +178,7 @@ func (c *consumer) resetCursor() { c.cursorBefore(0, c.work.Frame.First) }
 func (c *consumer) cursorBefore(offset int, seq msgid.Seq) {
 	ch := c.cfg.Task.In[c.work.Input]
 	c.skipped = offset
-	c.cursor.Reset(c.work.Frame.Payload()[offset:], originOf(ch, seq))
+	c.cursor.Reset(c.work.Frame.Payload()[offset:], ch.Origin(seq))
 }
 
 // checkHere is gather.Move.Here. It goes on from its last call, so a sink may ask for each tuple.

@@ -17,6 +17,7 @@ import (
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/state"
+	"github.com/askback/askback/topology"
 )
 
 // A taskContext is what an operator sees of its task.
@@ -39,6 +40,16 @@ var (
 )
 
 func (x *taskContext) Task() bolt.Task { return x.cfg.describe(x.incarnation, x.run) }
+
+func (x *taskContext) Parallel(operator string) int { return tasksOf(x.cfg.Plan, operator) }
+
+// tasksOf is bolt.Context's Parallel.
+func tasksOf(plan *topology.Plan, operator string) int {
+	if o := plan.Operator(operator); o != nil {
+		return o.Parallel
+	}
+	return 0
+}
 
 // describe returns an incarnation of the task as its operator knows it.
 func (cfg *Config) describe(inc msgid.Incarnation, run uint64) bolt.Task {

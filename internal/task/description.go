@@ -141,5 +141,5 @@ func positionOf(op *topology.Operator) savepoint.Position {
 // groupings names those that tie a tuple to some tasks. The texts are stored: never change one.
 var groupings = map[topology.Grouping]string{
 	topology.GroupBy: "GroupBy", topology.All: "All", topology.Global: "Global",
-	topology.Direct: "Direct", topology.Custom: "Custom ", topology.Keyed: "Keyed",
+	topology.Direct: "Direct", topology.Custom: "Custom ", topology.Keyed: "Keyed", topology.Multicast: "Multicast ",
 }

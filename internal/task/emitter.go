@@ -24,6 +24,7 @@ type route struct {
 	outs     []*outputChannel
 	numbers  []int32 // of outs, for a sheaf: a look at the channel itself would miss the cache
 	grouping topology.Grouping
+	tag      []byte         // of its stream; nil unless some of outs have a carrier
 	steering *lane.Steering // nil: the router picks
 	stateful bool           // the router must remember its state at the beginning of the running call
 	call     uint64         // in which it has done so last
@@ -109,20 +110,25 @@ func (s *stream) route(r *tuple.Row) error {
 		}
 		item := item
 		if rt.steering != nil {
-			if item = o.steer(rt, item); len(item) > o.most {
-				return o.refuse(s.tooLarge(len(item)))
-			}
+			item = o.steer(rt, item)
+		}
+		if size := len(rt.tag) + len(item); size > o.most {
+			return o.refuse(s.tooLarge(size))
 		}
 		k, err := rt.pick(r)
 		switch {
 		case err != nil:
 			return o.refuse(err)
 		case k == topology.AllTargets:
-			for _, ch := range rt.outs {
-				o.put(ch, item)
+			for k := range rt.outs {
+				o.putTuple(rt, k, item)
 			}
-		case o.sheaf == nil || !o.sheaf.AppendShort(int(rt.numbers[k]), item):
-			o.put(rt.outs[k], item)
+		case k == topology.SomeTargets:
+			for _, k := range rt.router.Picked() {
+				o.putTuple(rt, k, item)
+			}
+		default:
+			o.putTuple(rt, k, item)
 		}
 	}
 	if s.roots {

@@ -177,7 +177,7 @@ func (c *consumer) giveUp(t tuple.Tuple, reason string, err error) {
 	}
 	c.logGivenUp(zap.Stringer("id", id), err)
 	if c.cfg.OnLost != nil {
-		c.cfg.OnLost(GivenUp{ID: id, Policy: policy, Err: err, Tuple: slices.Clone(t.Encoded())})
+		c.cfg.OnLost(GivenUp{ID: id, Stream: t.Stream(), Policy: policy, Err: err, Tuple: slices.Clone(t.Encoded())})
 	}
 }
 
@@ -190,6 +190,7 @@ func (l *loop) logGivenUp(id zap.Field, err error) {
 // A GivenUp is a tuple that an operator could not process and gave up by its declared policy, or by the user's word.
 type GivenUp struct {
 	ID     msgid.ID // zero for a record of a source; the tuple then has RecordFields
+	Stream string   // on which the tuple was emitted
 	Policy topology.ErrorPolicy
 	Err    error  // of the last try
 	Tuple  []byte // msgpack

@@ -7,6 +7,7 @@ import (
 	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/msgid"
+	"github.com/askback/askback/tuple"
 )
 
 // A group is the tuples that a sink writes at once; see package gather.
@@ -70,7 +71,7 @@ func (c *consumer) executeSome(first msgid.Seq) (n int, failed error) {
 	}
 	givenUp := func(g recovery.GivenUp) bool { return g.Seq == first+msgid.Seq(n) }
 	c.batch.Reset(&c.cursor)
-	for n < most && !slices.ContainsFunc(c.work.GivenUp, givenUp) && c.batch.Next() {
+	for n < most && !slices.ContainsFunc(c.work.GivenUp, givenUp) && (c.batch.Next() || c.changeStream()) {
 		t := c.cursor.Tuple()
 		failed = c.op.execute.Execute(c.ctx, t, c.outputs.main)
 		if failed = cmp.Or(failed, c.outputs.err, t.Err()); failed != nil {
@@ -82,6 +83,17 @@ func (c *consumer) executeSome(first msgid.Seq) (n int, failed error) {
 	}
 	c.batch.Reset(&c.cursor)
 	return n, failed
+}
+
+// changeStream moves the cursor on where a batch has ended only because a tuple of another stream follows.
+func (c *consumer) changeStream() bool {
+	rest := c.work.Frame.Payload()[c.skipped+c.cursor.Offset():]
+	if _, item, _ := tuple.Skip(rest); item != tuple.Data {
+		return false
+	}
+	item, _ := c.cursor.Next() // the cursor returns its error again at the next call
+	c.batch.Reset(&c.cursor)
+	return item == tuple.Data && c.batch.Next()
 }
 
 // rewind takes the cursor back to a tuple of the frame.

@@ -2,6 +2,7 @@ package task
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/askback/askback/msgid"
@@ -16,21 +17,29 @@ const keyEvery = 10
 func (c *consumer) sampleKey() {
 	c.keyAt = c.now + keyEvery
 	ch, f := c.cfg.Task.In[c.work.Input], &c.work.Frame
-	byKey := ch.Edge.Grouping == topology.GroupBy || ch.Edge.Grouping == topology.PartialKey || ch.Edge.Grouping == topology.Keyed
-	if c.cfg.Keys == nil || !byKey {
+	if c.cfg.Keys == nil || !slices.ContainsFunc(ch.Edge.To.Inputs, byKey) {
 		return
 	}
 	// Tuples of one call of the source often lie together, and the first word of a line is no word like any other.
 	at := f.First + msgid.Seq(systemRand()%uint64(f.Last()-f.First+1))
-	c.sampled.Reset(f.Payload(), originOf(ch, f.First))
+	c.sampled.Reset(f.Payload(), ch.Origin(f.First))
 	for c.sampled.Seq() < at {
 		if item, err := c.sampled.Next(); err != nil || item == tuple.None || c.sampled.Seq() == at && item != tuple.Data {
 			return
 		}
 	}
-	if key, ok := c.keyOf(ch.Edge, c.sampled.Tuple()); ok {
+	t := c.sampled.Tuple()
+	e := ch.EdgeOf(t)
+	if !byKey(e) {
+		return
+	}
+	if key, ok := c.keyOf(e, t); ok {
 		c.cfg.Keys.Add(key)
 	}
+}
+
+func byKey(e *topology.Edge) bool {
+	return e.Grouping == topology.GroupBy || e.Grouping == topology.PartialKey || e.Grouping == topology.Keyed
 }
 
 // keyOf returns the text of a tuple's key.

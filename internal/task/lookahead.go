@@ -133,7 +133,7 @@ func (l *lookahead) beginNext(in int) bool {
 			f := p.frames.Pop()
 			l.checkShape(ch, &f)
 			p.frame = f.Header
-			p.cursor.Reset(f.Payload(), originOf(ch, f.First))
+			p.cursor.Reset(f.Payload(), ch.Origin(f.First))
 			continue
 		}
 		item, err := p.cursor.Next()

@@ -51,6 +51,7 @@ type outputs struct {
 	tracker *tracking.Tracker // nil unless the strategy follows tuples
 	scratch []byte            // for roots
 	steered []byte            // for the items of steer
+	tagged  []byte            // for those of putTuple
 }
 
 // An outputChannel is the open frame of one output channel.
@@ -63,6 +64,7 @@ type outputChannel struct {
 	busy     bool   // it fills its frames, so its items do not go through a sheaf
 	call     uint64 // in which mark was set last
 	mark     transport.Place
+	carrier  *outputChannel // on which its tuples travel; nil: on this one
 	rest
 
 	marks, marksBefore, marksSealed uint64 // items that are no tuples: now, before the running call, in sealed frames
@@ -106,6 +108,9 @@ func newOutputs(cfg *Config, inc msgid.Incarnation, at []recovery.Position) *out
 				rt.outs = append(rt.outs, &o.channels[ch.Out])
 				rt.numbers = append(rt.numbers, int32(ch.Out))
 			}
+			if cfg.Rules.StreamsShareAChannel() {
+				o.ride(&rt, edge)
+			}
 			st.routes = append(st.routes, rt)
 		}
 		if len(st.routes) == 1 && o.plain(s.Edges[0], &st.routes[0]) {
@@ -118,9 +123,12 @@ func newOutputs(cfg *Config, inc msgid.Incarnation, at []recovery.Position) *out
 	return o
 }
 
-// plain reports whether a route picks one target without a mark or a determinant before.
+// plain reports whether a route picks one target without a mark or a determinant before, and needs no tag.
 func (o *outputs) plain(e *topology.Edge, rt *route) bool {
-	return e.Grouping != topology.All && (!rt.stateful || !o.undo && e.Grouping != topology.LocalOrShuffle)
+	if e.Grouping == topology.All || e.Grouping == topology.Multicast || rt.tag != nil {
+		return false
+	}
+	return !rt.stateful || !o.undo && e.Grouping != topology.LocalOrShuffle
 }
 
 // follow has the tracker follow a task's outputs, except those for the strategy itself.

@@ -70,7 +70,7 @@ func (l *loop) noteFrame(in int, f *channel.Frame) {
 // frameHas reports whether a frame has an item of some kind.
 func (l *loop) frameHas(in int, f *channel.Frame, kind tuple.Item) bool {
 	var cur tuple.Cursor
-	cur.Reset(f.Payload(), originOf(l.cfg.Task.In[in], f.First))
+	cur.Reset(f.Payload(), l.cfg.Task.In[in].Origin(f.First))
 	for {
 		item, err := cur.Next()
 		if err != nil || item == tuple.None {

@@ -154,7 +154,7 @@ func (r remote) show(in recovery.Input, f *channel.Frame, more func() bool) (who
 	}
 	var cur tuple.Cursor
 	ch := r.cfg.Task.In[in]
-	cur.Reset(f.Payload(), originOf(ch, f.First))
+	cur.Reset(f.Payload(), ch.Origin(f.First))
 	skips := r.cfg.Skips()
 	_ = guard.Call(r.cfg.Task.Alias, func() error {
 		for more() {

@@ -61,7 +61,7 @@ func (l *loop) offer(name string) string {
 func (c *consumer) nameOf(seq msgid.Seq) string {
 	ch, f := c.cfg.Task.In[c.work.Input], &c.work.Frame
 	var cur tuple.Cursor
-	cur.Reset(f.Payload(), originOf(ch, f.First))
+	cur.Reset(f.Payload(), ch.Origin(f.First))
 	for item, err := cur.Next(); err == nil && item != tuple.None; item, err = cur.Next() {
 		if item == tuple.Data && cur.Seq() == seq {
 			return c.tupleName(c.cfg.Instance, msgid.ID{Channel: ch.ID, Seq: seq}, cur.Tuple())

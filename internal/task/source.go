@@ -37,6 +37,7 @@ type source struct {
 	spared, sealAt int // polls of a quiescent spout; see spare
 
 	share share
+	rate  rate
 
 	// See release.go.
 	innermost reading.Capabilities // of the source within all wrappers, since the first snapshot
@@ -112,6 +113,10 @@ func (d *source) poll() bool {
 	}
 	d.beginRun()
 	for n := range d.calls {
+		if d.throttled() {
+			d.consumed()
+			return n > 0
+		}
 		err := d.op.spout.Next(d.ctx, d.outputs.main)
 		switch {
 		case err == nil:

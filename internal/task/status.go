@@ -54,15 +54,15 @@ func (c *Core) Count(t *status.Task) {
 
 // records returns how many records a source has read in this incarnation. Its emitted tuples do not tell: one record
 // may go to several operators, and fused steps may drop or multiply it. The records of a spout are its rows.
-func (c *Core) records() uint64 {
-	if c.op.spout == nil {
+func (l *loop) records() uint64 {
+	if l.op.spout == nil {
 		return 0
 	}
-	if c.op.typed != nil {
-		return c.op.typed.Records()
+	if l.op.typed != nil {
+		return l.op.typed.Records()
 	}
 	var rows uint64
-	for _, s := range c.outputs.streams {
+	for _, s := range l.outputs.streams {
 		if s.name != tracking.Stream {
 			rows += s.rows
 		}

@@ -1,6 +1,8 @@
 package task
 
 import (
+	"cmp"
+
 	"github.com/askback/askback/internal/codec/lane"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
@@ -33,6 +35,7 @@ func (o *outputs) steer(rt *route, encoded []byte) []byte {
 }
 
 func (o *outputs) putSample(ch *outputChannel, at int64) {
+	ch = cmp.Or(ch.carrier, ch) // it must not overtake the tuples before it
 	o.steered = lane.AppendSample(o.steered[:0], at)
 	o.put(ch, o.steered)
 	ch.marks++

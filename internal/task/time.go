@@ -75,6 +75,7 @@ func (c *clock) planTime() {
 			in.untimed, in.unused = true, unused
 		}
 	}
+	t.timeCarriers(c.cfg.Task.In)
 	open := func(in inputTime) bool { return !in.unused && in.at < overTime }
 	t.overdue = len(t.inputs) > 0 && t.now < overTime && !slices.ContainsFunc(t.inputs, open)
 }

@@ -104,10 +104,10 @@ func (c *Client) tapped(ctx context.Context, t *tap, count int, f func(line []by
 type tap struct {
 	route   Route
 	every   uint64
-	edge    *cluster.Edge
+	edges   []*cluster.Edge // all between the route's operators, since any may carry its stream
 	sources int
 	plan    uint64
-	fields  *tuple.Fields
+	streams []tuple.Stream // of the source
 	cursor  tuple.Cursor
 	lines   chan []byte
 	skipped atomic.Uint64 // tuples that came while the queue was full
@@ -119,23 +119,48 @@ type tap struct {
 
 func newTap(q TapQuery, r *cluster.Record) (*tap, error) {
 	t := &tap{route: q.Route, every: max(q.Every, 1), plan: r.Spec.Plan, lines: make(chan []byte, tapQueue)}
-	var err error
-	if t.edge, err = q.Route.edge(&r.Spec); err != nil {
+	if _, err := q.Route.edge(&r.Spec); err != nil {
 		return nil, err
 	}
 	if err := r.Instance.Check(); err != nil {
 		return nil, err
 	}
+	for i := range r.Spec.Edges {
+		if e := &r.Spec.Edges[i]; e.From == q.Route.from && e.To == q.Route.to {
+			t.edges = append(t.edges, e)
+		}
+	}
 	from := r.Spec.Operator(q.Route.from)
 	t.sources = from.Parallel
 	for _, s := range from.Streams {
-		if s.Name == t.edge.Stream && len(s.Fields) > 0 {
-			if t.fields, err = tuple.NewFields(s.Fields...); err != nil {
+		stream := tuple.Stream{Name: s.Name}
+		if len(s.Fields) > 0 {
+			var err error
+			if stream.Fields, err = tuple.NewFields(s.Fields...); err != nil {
 				return nil, err
 			}
 		}
+		t.streams = append(t.streams, stream)
 	}
 	return t, nil
+}
+
+// origin returns where a frame comes from, if that is between the tasks of the route.
+func (t *tap) origin(f *channel.Frame) (o tuple.Origin, ok bool) {
+	for _, e := range t.edges {
+		c, ok := t.route.channel(e, t.sources, f.Channel)
+		if !ok {
+			continue
+		}
+		o = tuple.Origin{Channel: &c, First: f.First, Streams: t.streams}
+		for _, s := range t.streams {
+			if s.Name == e.Stream {
+				o.Fields = s.Fields
+			}
+		}
+		return o, true
+	}
+	return o, false
 }
 
 // take reads one frame. It never blocks.
@@ -161,15 +186,15 @@ func (t *tap) take(m *nats.Msg) {
 		t.damaged.Add(1)
 		return
 	}
-	c, ok := t.route.channel(t.edge, t.sources, f.Channel)
+	origin, ok := t.origin(&f)
 	if !ok {
-		return // another stream between the same tasks
+		return
 	}
 	first, last := uint64(f.First), uint64(f.Last())
 	if last/t.every == (first-1)/t.every {
 		return // none of the sample is in it
 	}
-	t.cursor.Reset(f.Payload(), tuple.Origin{Channel: &c, First: f.First, Fields: t.fields})
+	t.cursor.Reset(f.Payload(), origin)
 	for {
 		item, err := t.cursor.Next()
 		if err != nil {
@@ -179,7 +204,7 @@ func (t *tap) take(m *nats.Msg) {
 		if item == tuple.None {
 			return
 		}
-		if item != tuple.Data || uint64(t.cursor.Seq())%t.every != 0 {
+		if item != tuple.Data || uint64(t.cursor.Seq())%t.every != 0 || t.cursor.Tuple().Stream() != t.route.stream {
 			continue
 		}
 		if len(t.lines) == cap(t.lines) { // checked before it is encoded: there is no other sender

@@ -12,6 +12,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/standin"
+	"github.com/askback/askback/internal/codec/lane"
 	"github.com/askback/askback/internal/testkit/natstest"
 	"github.com/askback/askback/internal/transport"
 )
@@ -50,13 +51,40 @@ func tapped(t *testing.T, q TapQuery, frames map[string][][]byte, expected int) 
 	return lines, result, err
 }
 
+// errorFrame returns a frame with a tuple of the stream "errors".
+func errorFrame(channel uint32, tag []byte) []byte {
+	b := transport.NewBuilder(4711, channel, 1, 1, 0, 1<<20)
+	b.Append(append(tag, "\x91\xa3bad"...))
+	return b.Seal().Raw
+}
+
+// A stream is shown by its own route, although it travels on the channel of another.
+func TestTapOfACarriedStream(t *testing.T) {
+	for stream, want := range map[string]string{
+		"":       "",
+		"errors": `{"id":"split.0>count.0#1","fields":{"why":"bad"}}` + "\n",
+	} {
+		route := splitToCount
+		route.stream = stream
+		tp, err := newTap(TapQuery{Route: route}, &standin.Description().Record)
+		if err != nil {
+			t.Fatal(err)
+		}
+		tp.take(message(errorFrame(2, lane.AppendTag(nil, 1))))
+		close(tp.lines)
+		if got := string(<-tp.lines); got != want || tp.damaged.Load() != 0 {
+			t.Errorf("stream %q: got %q and %d damaged frames, want %q", stream, got, tp.damaged.Load(), want)
+		}
+	}
+}
+
 // Tap decodes the tuples of the channels that the route selects, with the names of their fields, and each nth of them.
 func TestTap(t *testing.T) {
 	natstest.Bubble(t, func(t *testing.T) {
 		frames := map[string][][]byte{
 			"split.0.count.1": {standin.Frame(t, 4711, 3, 5)},                             // split.0>count.1
 			"split.0.count.2": {standin.Frame(t, 4711, 4, 1)},                             // split.0>count.2
-			"split.1.count.0": {standin.Frame(t, 4711, 9, 1)},                             // split.1:errors>count.0
+			"split.1.count.0": {errorFrame(9, nil)},                                       // split.1:errors>count.0
 			"split.1.count.2": {standin.Frame(t, 4711, 7, 5)},                             // split.1>count.2
 			"split.0.count.0": {standin.Frame(t, 4712, 2, 1), []byte("this is no frame")}, // of another plan, and damaged
 			"lines.0.split.0": {standin.Frame(t, 4711, 0, 5)},                             // another edge
@@ -101,7 +129,7 @@ func TestTap(t *testing.T) {
 // Tuples that come faster than they are read are skipped and counted; the connection is read all the same.
 func TestTapSkips(t *testing.T) {
 	d := standin.Description()
-	tp := &tap{route: splitToCount, every: 1, lines: make(chan []byte, 2), plan: 4711, sources: 2, edge: &d.Record.Spec.Edges[1]}
+	tp := &tap{route: splitToCount, every: 1, lines: make(chan []byte, 2), plan: 4711, sources: 2, edges: []*cluster.Edge{&d.Record.Spec.Edges[1]}}
 	for range 3 {
 		tp.take(message(standin.Frame(t, 4711, 3, 5)))
 	}
@@ -113,7 +141,7 @@ func TestTapSkips(t *testing.T) {
 // A message that the server has read from a stream is not shown: no task sent it.
 func TestTapIgnoresRedirected(t *testing.T) {
 	d := standin.Description()
-	tp := &tap{route: splitToCount, every: 1, lines: make(chan []byte, 8), plan: 4711, sources: 2, edge: &d.Record.Spec.Edges[1]}
+	tp := &tap{route: splitToCount, every: 1, lines: make(chan []byte, 8), plan: 4711, sources: 2, edges: []*cluster.Edge{&d.Record.Spec.Edges[1]}}
 	m := message(standin.Frame(t, 4711, 3, 5))
 	m.Header = nats.Header{"Nats-Stream": {"P-words"}}
 	tp.take(m)
@@ -127,7 +155,7 @@ func FuzzTap(f *testing.F) {
 	f.Add([]byte("AF"), uint32(3))
 	d := standin.Description()
 	f.Fuzz(func(t *testing.T, raw []byte, number uint32) {
-		tp := &tap{route: splitToCount, every: 1, lines: make(chan []byte, 8), plan: 4711, sources: 2, edge: &d.Record.Spec.Edges[1]}
+		tp := &tap{route: splitToCount, every: 1, lines: make(chan []byte, 8), plan: 4711, sources: 2, edges: []*cluster.Edge{&d.Record.Spec.Edges[1]}}
 		tp.take(message(raw))
 		b := transport.NewBuilder(4711, number, 1, 1, 0, 1<<20)
 		b.Append(append(raw, 0))

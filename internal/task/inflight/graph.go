@@ -82,7 +82,11 @@ func Mirrors(s savepoint.Declared) bool {
 
 // chosen reports whether the sender's code picks the task of each tuple, so that nobody else can.
 func (l *Link) chosen() bool {
-	return l.Edge != nil && (l.Edge.Grouping == topology.Direct || l.Edge.Grouping == topology.Keyed && !l.Typed)
+	if l.Edge == nil {
+		return false
+	}
+	by := l.Edge.Grouping
+	return by == topology.Direct || by == topology.Multicast || by == topology.Keyed && !l.Typed
 }
 
 // forwards reports whether each sender has one task for all its tuples.

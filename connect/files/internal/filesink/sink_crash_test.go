@@ -456,6 +456,7 @@ func fileTuple(t testing.TB, values ...any) tuple.Tuple {
 type fileContext struct{ task bolt.Task }
 
 func (c fileContext) Task() bolt.Task     { return c.task }
+func (c fileContext) Parallel(string) int { return 0 }
 func (c fileContext) State() *state.Store { return nil }
 func (c fileContext) Now() time.Time      { return time.Time{} }
 func (c fileContext) Rand() uint64        { return 0 }
