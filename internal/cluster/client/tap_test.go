@@ -66,7 +66,8 @@ func TestTapOfACarriedStream(t *testing.T) {
 	} {
 		route := splitToCount
 		route.stream = stream
-		tp, err := newTap(TapQuery{Route: route}, &standin.Description().Record)
+		d := standin.Description()
+		tp, err := newTap(TapQuery{Route: route}, &d.Record)
 		if err != nil {
 			t.Fatal(err)
 		}
