@@ -3,9 +3,10 @@
 // topology reads it from there (package connect/jetstream). Spark Streaming calls this a
 // write-ahead log. The manual is docs/connect/http.md.
 //
-// Webhook is all of that in one source:
+// Webhook is all of that in one source, and so is Subscribe (docs/connect/nats.md):
 //
 //	hooks := stream.From(t, "hooks", journal.Webhook("127.0.0.1:8080", format.JSON[Event]()))
+//	orders := stream.From(t, "orders", journal.Subscribe(nc, "orders.>", format.JSON[Order]()))
 //
 // The rest of the package is for a receiver that is a program of its own.
 //
@@ -48,5 +49,6 @@
 //
 // A Journal has one that gives up writes without an answer, and one that warns of lost messages
 // while it listens; Close waits for them. A webhook's HTTP server starts with its task, and ends when
-// the task leaves its worker, or with the local run.
+// the task leaves its worker, or with the local run. So does the subscription of Subscribe, with one
+// goroutine that writes its messages to the journal.
 package journal

@@ -71,7 +71,7 @@ type input struct {
 
 // Capabilities implements source.Capable.
 func (in *input) Capabilities() source.Capabilities {
-	return source.Capabilities{Kind: "webhook", Leaving: in.leaving, Gone: in.gone, Untraced: untraced}
+	return source.Capabilities{Kind: in.set.kind(), Leaving: in.leaving, Gone: in.gone, Untraced: untraced}
 }
 
 // leaving names the journal in a position, so that a source keeps it under another name.
@@ -90,7 +90,7 @@ func (in *input) attach(ctx context.Context, at position) (*receiver, error) {
 	name := in.task.Alias.Operator
 	r := &receiver{webhook: in.set, opt: in.set.options(), run: localrun.Of(ctx), guest: guest.Of(ctx), name: name}
 	if r.run != nil {
-		r = r.run.Service("webhook "+name+" "+r.server.Addr, func() localrun.Service { return r }).(*receiver)
+		r = r.run.Service(name+" "+r.label(), func() localrun.Service { return r }).(*receiver)
 	}
 	if err := r.connect(ctx, cmp.Or(in.task.Job, in.task.Topology), cmp.Or(at.Source, name)); err != nil {
 		return nil, err
@@ -108,6 +108,9 @@ func (in *input) attached() *receiver {
 
 // List also keeps the port open, so that a port in use is shown as an outage and tried again.
 func (in *input) List(ctx context.Context, known connect.Known[position]) (l connect.Listing[position], err error) {
+	if in.task.Parallel > 1 && !known.Mine(partition) {
+		return l, in.assist(ctx)
+	}
 	r, err := in.attach(ctx, known.Positions[partition])
 	if err != nil {
 		return l, err
@@ -276,22 +279,31 @@ func (r *reader) Read(ctx context.Context, into *connect.Batch[source.InPlace, p
 		}
 		where := connect.Place{Prefix: m.prefix, Number: int64(number)}
 		r.Reserve(1)
-		switch err := r.decoder.Decode(ctx, line, r.Slot(0)); {
+		switch record, err := r.decode(ctx, m, line); {
 		case err == nil:
-			if r.set.describes {
-				r.set.enrich(r.Slot(0), m.delivery())
-			}
-			into.AddRecord(where, line, source.InPlace{}, next)
+			into.AddRecord(where, record, source.InPlace{}, next)
 		case bolt.IsOutage(err) || bolt.IsPermanent(err):
 			return err
 		default:
-			into.Reject(where.String(), line, err, next)
+			into.Reject(where.String(), record, err, next)
 		}
 		if r.at, m.Data, records, size = next, rest, records-1, size-len(line); !more {
 			r.fetched[0], r.fetched = request{}, r.fetched[1:]
 		}
 	}
 	return nil
+}
+
+// decode decodes a line of a request into the first slot, and returns the record that the format was given.
+func (r *reader) decode(ctx context.Context, m *request, line []byte) ([]byte, error) {
+	if r.set.subscription != nil {
+		return r.decodeMessage(ctx, m, line)
+	}
+	err := r.decoder.Decode(ctx, line, r.Slot(0))
+	if err == nil && r.set.describes {
+		r.set.enrich(r.Slot(0), m.delivery())
+	}
+	return line, err
 }
 
 // fetch gets the requests from the position on. It begins with that of the position, as evidence.
@@ -328,7 +340,12 @@ func (r *reader) fetch(ctx context.Context) error {
 }
 
 // Wait returns when the receiver has stored a request, or List has found one of another writer.
-func (r *reader) Wait(ctx context.Context) error { return r.from.stored.reach(ctx, r.at.Seq+1) }
+func (r *reader) Wait(ctx context.Context) error {
+	if r.task.Parallel > 1 && r.task.Strategy.InCluster {
+		return r.awaitOthers(ctx)
+	}
+	return r.from.stored.reach(ctx, r.at.Seq+1)
+}
 
 // delivery returns what is stored of the request beside its values.
 func (m *request) delivery() Delivery {

@@ -24,7 +24,7 @@ const (
 // Close. When too much is on its way it lets messages wait, and when too many wait the newest are lost,
 // counted and warned of.
 func (j *Journal) Listen(subject string) error {
-	if err := j.checkSubject(subject); err != nil {
+	if err := checkSubject(subject); err != nil {
 		return err
 	}
 	j.mu.Lock()
@@ -61,7 +61,7 @@ func (j *Journal) Listen(subject string) error {
 }
 
 // checkSubject refuses a subject that would close the client, or have the journal listen to itself.
-func (j *Journal) checkSubject(subject string) error {
+func checkSubject(subject string) error {
 	if len(subject) > maxSubject {
 		return fmt.Errorf("journal: subject %.80q: want at most %d bytes", subject, maxSubject)
 	}

@@ -52,32 +52,34 @@ type receiver struct {
 	stop   func()   // ends the server and waits for it; nil: there is none
 	failed chan error
 	ended  bool // it listens no more
+
+	subscriber *subscriber // in place of the server; nil until the journal is open
 }
 
 // connect finds the way to the journal of a job's source, unless it has one.
 func (r *receiver) connect(ctx context.Context, job, source string) (err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	prefix := ""
+	prefix, unkept := "", r.checkKept(r.run)
 	switch o := r.opt; {
 	case r.nc != nil:
 		return nil
-	case r.run != nil && r.run.Unkept:
-		return bolt.Permanent(fmt.Errorf("journal: webhook on %s: %w", r.server.Addr, errUnkept))
+	case unkept != nil:
+		return bolt.Permanent(fmt.Errorf("journal: %s: %w", r.label(), unkept))
 	case r.conn != nil:
 		r.nc = r.conn
 	case r.run != nil && r.run.Journal != nil:
 		c := jetstream.StreamConfig{Name: cmp.Or(o.Stream, source), MaxBytes: o.MaxBytes, MaxAge: o.MaxAge, Duplicates: cmp.Or(max(o.Window, 0), defaultWindow), Replicas: o.Replicas}
 		if r.lent, err = r.run.Journal(ctx, c); err != nil {
-			return bolt.Outage(fmt.Errorf("journal: webhook on %s: ask nimbus for its journal: %w", r.server.Addr, err))
+			return bolt.Outage(fmt.Errorf("journal: %s: ask nimbus for its journal: %w", r.label(), err))
 		}
 		r.nc, r.opt.Stream, r.base = r.lent.Conn, r.lent.Stream, r.lent.Subjects+"."
 	case r.run != nil && r.run.Conn != nil:
 		r.nc, prefix, r.opt.Domain = r.run.Conn, r.run.Prefix, cmp.Or(o.Domain, r.run.Domain)
 	default:
-		return bolt.Permanent(fmt.Errorf("journal: webhook on %s: %w", r.server.Addr, errNoServer))
+		return bolt.Permanent(fmt.Errorf("journal: %s: %w", r.label(), errNoServer))
 	}
-	r.opt.Stream = cmp.Or(r.opt.Stream, streamName(prefix, job, source))
+	r.opt.Stream = cmp.Or(r.opt.Stream, r.streamName(prefix, job, source))
 	r.base = cmp.Or(r.base, "journal."+r.opt.Stream+".")
 	if r.conn == nil && r.run.Syncer != nil {
 		r.sync = r.run.Syncer(r.opt.Stream)
@@ -95,7 +97,12 @@ func (r *receiver) listen(ctx context.Context) error {
 		return bolt.Outage(err)
 	default:
 	}
-	if r.stop != nil || r.ended || r.run != nil && r.run.Replay {
+	switch {
+	case r.ended, r.run != nil && r.run.Replay:
+		return nil
+	case r.subscription != nil:
+		return r.subscribe(ctx)
+	case r.stop != nil:
 		return nil
 	}
 	if err := r.open(ctx); err != nil {

@@ -20,6 +20,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect"
 	"github.com/askback/askback/format"
+	"github.com/askback/askback/internal/connector/localrun"
 	"github.com/askback/askback/internal/connector/source"
 	"github.com/askback/askback/strategy"
 )
@@ -31,8 +32,10 @@ type WebhookSource[T any] struct {
 	set *webhook
 }
 
-// webhook is the settings of a WebhookSource.
+// webhook is the settings of a WebhookSource, or of a SubjectSource.
 type webhook struct {
+	subscription *subscription // nil: the source serves HTTP
+
 	format source.Format
 	enrich func(v unsafe.Pointer, d Delivery) // if describes
 
@@ -160,10 +163,29 @@ const redeliveredFor = 3 * 24 * time.Hour
 // options returns those of the journal.
 func (w *webhook) options() Options {
 	o := w.journal
+	if w.subscription != nil {
+		return subjectOptions(o)
+	}
 	if w.signs && o.Window <= 0 {
 		o.Window = min(redeliveredFor, cmp.Or(o.MaxAge, redeliveredFor))
 	}
 	return o
+}
+
+// kind names the connector. Positions and the default names of journals store it.
+func (w *webhook) kind() string {
+	if w.subscription != nil {
+		return "subject"
+	}
+	return "webhook"
+}
+
+// label names the source in errors.
+func (w *webhook) label() string {
+	if w.subscription != nil {
+		return fmt.Sprintf("subject %.200s", w.subscription.subject)
+	}
+	return "webhook on " + w.server.Addr
 }
 
 func (w *webhook) open(task bolt.Task) (connect.Input[source.InPlace, position], error) {
@@ -184,8 +206,29 @@ func checkFormat(f source.Format) error {
 	return err
 }
 
-var errUnkept = errors.New("it would answer 200 for requests that end with this run: " +
-	"give --dir (askback.WithDir), or --keep (askback.WithKeep) with --server")
+// unkeptError returns that of a source which would give its senders an answer.
+func unkeptError(answer string) error {
+	return fmt.Errorf("it would answer %s for requests that end with this run: "+
+		"give --dir (askback.WithDir), or --keep (askback.WithKeep) with --server", answer)
+}
+
+var errLeftBehind = errors.New("its journal would stay on the server, without a job that goes on with it: " +
+	"give --keep (askback.WithKeep)")
+
+// checkKept refuses a run that keeps nothing, unless the source promises nothing and its journal ends with the run.
+func (w *webhook) checkKept(run *localrun.Run) error {
+	switch {
+	case run == nil || !run.Unkept:
+		return nil
+	case w.subscription == nil:
+		return unkeptError("200")
+	case w.subscription.acknowledges:
+		return unkeptError("+OK")
+	case !run.Temporary:
+		return errLeftBehind
+	}
+	return nil
+}
 
 var errNoServer = errors.New("its journal needs a NATS server with JetStream, and this run has none: connect to one with nats.Connect, and give that to Conn")
 
@@ -204,10 +247,17 @@ func (w *webhook) check(task bolt.Task) error {
 		return errors.New("the configuration of TLS has no certificate")
 	case task.Parallel > 1:
 		return fmt.Errorf("one task listens, and there are %d: leave out Parallel, and set it on the next step", task.Parallel)
+	}
+	return w.checkJournal(task)
+}
+
+// checkJournal finds settings of the journal that cannot work.
+func (w *webhook) checkJournal(task bolt.Task) error {
+	switch {
 	case task.Strategy.Name == strategy.None.String():
 		return errors.New("under the strategy none no log says which requests the journal may remove: take another strategy")
 	case task.Strategy.InCluster && w.conn == nil && w.journal.Domain != "":
-		return errors.New("a cluster keeps journals in its own domain: leave out Domain, or give a Conn")
+		return errors.New("a cluster keeps journals in its own domain: leave out Domain, or give a Conn to a webhook")
 	}
 	o := w.options()
 	o.Stream = cmp.Or(o.Stream, "webhook")
@@ -220,7 +270,7 @@ func (w *webhook) knowsSenders() bool { return w.server.Token != "" || w.authent
 
 // streamName returns the default name of a journal. Stored journals depend on it. The digest keeps
 // apart names that are cut, or that join to the same text.
-func streamName(prefix, topology, source string) string {
+func (w *webhook) streamName(prefix, topology, source string) string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q", prefix, topology, source))
-	return fmt.Sprintf("webhook-%.23s-%.23s-%x", topology, source, sum[:4])
+	return fmt.Sprintf("%s-%.23s-%.23s-%x", w.kind(), topology, source, sum[:4])
 }
