@@ -32,6 +32,8 @@ var layers = []struct{ name, prefixes string }{
 var upward = map[string][]string{
 	"connect/jetstream": {"internal/transport/jsapi", "internal/transport/natscheck"},
 	"connect/journal":   {"internal/transport/jsapi", "internal/transport/natscheck"},
+	"connect/natskv":    {"internal/transport/jsapi", "internal/transport/natscheck"},
+	"connect/natssink":  {"internal/transport/natscheck"},
 	"internal/executor": {"internal/lifecycle"},
 	"internal/task":     {"internal/lifecycle"},
 }
@@ -58,7 +60,7 @@ var natsUsers = []string{
 	"internal/cluster/supervisor", "internal/cluster/worker", "internal/cluster/client",
 	"internal/cluster/standin", "cmd", "internal/testkit/natstest", "internal/transport/natscheck", "internal/transport/jsapi",
 	"internal/tests/clustertest/hostile", "internal/compat/scenario", "internal/cluster/election",
-	"internal/transport/localkey",
+	"internal/transport/localkey", "connect/natskv", "connect/natssink", "examples/requests",
 	"internal/metrics", "internal/connector/localrun", "internal/bench", "internal/savepoint/natsstore",
 }
 
