@@ -35,7 +35,8 @@ type SinkConfig struct {
 	// AtLeastOnce publishes one message at a time, with no id but its own. The strategies barrier,
 	// acker and none need it. Under ack the sink adds no id in any case.
 	AtLeastOnce bool
-	// Domain is the JetStream domain of the stream. Default: that of the server to which Conn leads.
+	// Domain is the JetStream domain of the stream. Default: that of the server to which Conn leads. For a stream
+	// of another account it is the NAME under which that account's API is imported as $JS.NAME.API.>.
 	Domain string
 	// RiskDuplicates accepts a stream that the sink cannot read back: a work queue, one with interest retention, or
 	// one for which the user lacks STREAM.MSG.GET. It also publishes where the sink would fail with ErrUnsure. Only the

@@ -60,6 +60,7 @@ type consumer struct {
 	unexplained uint64 // the first sequence number that waits for explain; 0: none
 	awaited     uint64 // a message that the leader has and that was not delivered
 	awaitedAt   time.Time
+	endings     endings
 
 	onDisk  bool      // see mayHideDamage
 	backlog bool      // it has no filters only because it began with a backlog; see damage.go
@@ -78,6 +79,7 @@ func (r *reader) consume(ctx context.Context, info *jetstream.StreamInfo, caught
 		reader: r, seen: r.next - 1, holes: r.passed, made: time.Now(),
 		sparse: mirror != nil && (mirror.FilterSubject != "" || len(mirror.SubjectTransforms) > 0),
 	}
+	c.endings.possible = info.Config.AllowMsgSchedules && r.rules.KnowsSchedules() && !r.gaps
 	c.onDisk = r.mayHideDamage(info)
 	c.backlog = c.onDisk && !caughtUp && r.next <= info.State.LastSeq && r.filterable(info)
 	c.current, c.goal, c.goalAt = r.looked, info.State.LastSeq, r.looked

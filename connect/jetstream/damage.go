@@ -48,13 +48,21 @@ func (c *consumer) missing(ctx context.Context, from, to uint64) error {
 	if err == nil && replicated(info) && info.State.NumDeleted == 0 && info.State.FirstSeq <= from {
 		return doubt{missing, 2 * awayAfter}
 	}
+	switch {
+	case err != nil:
+	case info.Config.AllowMsgSchedules:
+		return fmt.Errorf("the stream allows schedules, and one that was replaced or removed by hand looks like a "+
+			"lost message: %w", missing)
+	case info.Config.AllowRollup:
+		return fmt.Errorf("the stream allows rollups, which remove earlier messages: %w", missing)
+	}
 	return missing
 }
 
 // checkHoles returns a MissingError if the holes that the stream had when the source began are the work of a damaged
 // disk. Other such holes are messages that somebody has deleted, and no loss.
 func (r *reader) checkHoles(ctx context.Context, info *jetstream.StreamInfo) error {
-	if r.gaps || !r.refusesRisks || r.passed == r.span.holes || !r.leader.canListHoles(&info.State) {
+	if r.gaps || !r.rules.RefusesRisks() || r.passed == r.span.holes || !r.leader.canListHoles(&info.State) {
 		return nil
 	}
 	loss, err := r.leader.Lost(ctx)

@@ -61,6 +61,10 @@
 //   - for filters that overlap, and for several filters on a server before 2.15. With AllowGaps
 //     only this holds.
 //
+// The server removes a schedule when it stores the message that ends it, with Nats-Schedule-Next: purge.
+// So in a stream with allow_msg_schedules a hole is no loss if such a message follows it, one for each hole.
+// The source looks ahead for these with a second consumer.
+//
 // # How a message is stored once
 //
 //	Write     published, unless the stream is known to have the tuple
@@ -138,6 +142,10 @@
 // lost among them is noticed at the last of them, after later messages were emitted. If their list
 // exceeds half of max_payload, at about 60,000 by default, and From or Since begins behind the stream's first
 // message, each hole is a MissingError.
+//
+// The message that ends a schedule does not name its sequence number. So a lost message is noticed
+// only at the last hole that lacks an ending, and not at all if a schedule that the source had passed
+// has ended behind it. An unread schedule that was replaced, or removed by hand, is a MissingError.
 //
 // A mirror with a filter has holes for what it leaves out. A message that the mirror takes after
 // the source began, and that is deleted from its middle, is taken for such a hole; and a hole at

@@ -70,7 +70,8 @@ func remedy(err error) string {
 	var api *jetstream.APIError
 	switch {
 	case errors.Is(err, jetstream.ErrNoStreamResponse):
-		return ": no stream has the subject, or its server is away; add it to the stream's subjects"
+		return ": no stream has the subject, or its server is away; add it to the stream's subjects, " +
+			"and import it if the stream is another account's"
 	case errors.Is(err, nats.ErrConnectionClosed):
 		return ": the connection must outlive the topology, and reconnect (nats.MaxReconnects(-1))"
 	case !errors.As(err, &api):

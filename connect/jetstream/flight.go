@@ -13,6 +13,7 @@ import (
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/connector/gather"
+	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/msgid"
 )
 
@@ -27,6 +28,9 @@ func (s *publisher) publish(ctx context.Context, id msgid.ID, msg Message) error
 	s.begin(false)
 	if !s.AtLeastOnce {
 		s.ledger.taken.Advance(id.Channel, id.Seq)
+	}
+	if msg.hasReadID() && rules.Rules(s.task.Rules).ReadIDsStayBehind() {
+		msg.ID = ""
 	}
 	m, err := s.compose(id, msg) // first, so that a bad tuple is one on a replay too
 	if err != nil {
@@ -155,8 +159,10 @@ func (s *publisher) answer(ctx context.Context, m *outgoing, wait bool) (*jetstr
 // acknowledged takes an acknowledgement, unless it shows that the sink must not go on.
 func (s *publisher) acknowledged(m *outgoing, ack *jetstream.PubAck) error {
 	switch {
-	case s.Domain != "" && ack.Domain != s.Domain:
+	case s.Domain != "" && ack.Domain != s.domain:
 		return fmt.Errorf("%w: a stream of the same name in domain %q takes the subject too: give each its own subjects", ErrUnfit, ack.Domain)
+	case s.repeatsOriginal(m, ack):
+		return errOwnDuplicate
 	case s.AtLeastOnce:
 	case ack.Duplicate && !m.given && ack.Sequence <= s.ledger.Start:
 		return fmt.Errorf("%w: the stream has the same message of an earlier run of %s: wait until its duplicate window has passed, or choose another name",

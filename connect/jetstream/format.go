@@ -22,7 +22,8 @@ import (
 //	orders := stream.From(t, "orders", jetstream.Read(jetstream.Messages(nc, "ORDERS"), format.JSON[Order]()))
 //
 // A message that f cannot decode fails the topology with the name of the stream and its sequence
-// number, unless the source declares Drop or DeadLetters[[]byte]. Its positions are those of messages.
+// number, unless the source declares Drop or DeadLetters[[]byte]. Delete markers, those of a KV bucket
+// too, are no values and are passed over. Its positions are those of messages.
 func Read[T any](messages *Source[stream.Reader[Message]], f format.Format[T]) stream.Source[T] {
 	return &formattedSource[T]{formatted{messages, source.FormatOf(f)}}
 }
@@ -80,6 +81,7 @@ type typedReader[T any] struct {
 
 func newValueReader(s *formatted) *valueReader {
 	r := &valueReader{source: s}
+	r.decodes = true
 	if r.running = r.record; s.messages != nil {
 		r.input = &s.messages.input
 	}

@@ -77,7 +77,7 @@ func (c *consumer) suspect(from uint64) {
 }
 
 // lacks moves on over sequence numbers that have no message, up to and including to. That is a MissingError unless they are
-// among the holes that the stream had at first.
+// among the holes that the stream had at first, or were schedules.
 func (c *consumer) lacks(ctx context.Context, to uint64) error {
 	if err := c.overtaken(ctx, to); err != nil {
 		return err
@@ -91,8 +91,11 @@ func (c *consumer) lacks(ctx context.Context, to uint64) error {
 		if from <= c.span.base {
 			old = min(last, c.span.base) - from + 1
 		}
+		excused, err := c.wereSchedules(ctx, from, last, last-from+1-min(old, c.span.holes-c.holes))
 		switch {
-		case c.gaps:
+		case err != nil:
+			return err
+		case c.gaps, excused:
 			c.holes = min(c.holes+old, c.span.holes)
 		case c.holes+old > c.span.holes:
 			return c.lost(ctx, from, last, c.holes > 0)

@@ -47,7 +47,21 @@ func (l *streamLeader) info(ctx context.Context) (*jetstream.StreamInfo, error) 
 }
 
 func (l *streamLeader) describe(ctx context.Context, request any) (*jetstream.StreamInfo, error) {
-	var info jetstream.StreamInfo
+	info, err := l.ask(ctx, request)
+	if err != nil {
+		return nil, err
+	}
+	return &info.StreamInfo, nil
+}
+
+// A streamInfo is the server's answer, of which the client library leaves out the domain.
+type streamInfo struct {
+	jetstream.StreamInfo
+	Domain string `json:"domain"`
+}
+
+func (l *streamLeader) ask(ctx context.Context, request any) (*streamInfo, error) {
+	var info streamInfo
 	if err := l.Ask(ctx, "STREAM.INFO", request, &info); err != nil {
 		return nil, err
 	}

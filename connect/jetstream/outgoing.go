@@ -26,6 +26,8 @@ type outgoing struct {
 	given bool         // its Nats-Msg-Id is not the sink's
 	alone bool         // nothing else is in flight, so its tuple can fail by itself
 
+	original stamp // that of the publisher
+
 	// These are for its order; see order.go.
 	msgID   string
 	idHash  uint64 // of msgID, if that is given
@@ -90,7 +92,7 @@ func (s *publisher) compose(id msgid.ID, msg Message) (m outgoing, err error) {
 			return m, err
 		}
 	}
-	m = outgoing{id: id, given: msg.ID != "", alone: s.InFlight == 1}
+	m = outgoing{id: id, given: msg.ID != "", alone: s.InFlight == 1, original: s.original}
 	if k := s.Here(); k.Last == id && !s.AtLeastOnce {
 		m.check = k
 		s.recent.Note(k)
@@ -98,7 +100,7 @@ func (s *publisher) compose(id msgid.ID, msg Message) (m outgoing, err error) {
 	header := maps.Clone(msg.Header)
 	for name := range header {
 		switch {
-		case msg.Seq != 0 && tellsOrigin(name) && rules.Rules(s.task.Rules).HeadersLoseOrders():
+		case msg.Seq != 0 && tellsOrigin(name, rules.Rules(s.task.Rules)) && rules.Rules(s.task.Rules).HeadersLoseOrders():
 			delete(header, name)
 		case strings.HasPrefix(name, "Nats-Batch-") || name == "Nats-Trace-Only":
 			return m, fmt.Errorf("with header %.80q the stream would not acknowledge the message: leave it out", name)

@@ -31,10 +31,11 @@ import (
 type publisher struct {
 	sink.Runtime
 	SinkConfig
-	run   *run
-	task  bolt.Task
-	unfit error    // why no message can be made
-	id    msgid.ID // of a typed sink's next value
+	run      *run
+	task     bolt.Task
+	unfit    error    // why no message can be made
+	id       msgid.ID // of a typed sink's next value
+	original stamp    // of the message from which that value was read, if it keeps its ID; see passOn
 
 	origin   origin // of its messages
 	cut      cut    // of the savepoint, while the task is pending or unproven
@@ -74,6 +75,7 @@ type publisher struct {
 	keepsLast   bool          // it has max_msgs_per_subject
 	blockLength uint64        // see blockOf
 	server      string        // its id
+	domain      string        // the stream's; Domain may only name the import of another account
 	denied      bool          // the stream must not be read
 }
 
@@ -191,7 +193,8 @@ func (s *publisher) connect(within context.Context) error {
 	case hopeless(err):
 		return bolt.Permanent(fmt.Errorf("jetstream: stream %s: %w%s", s.Stream, err, remedy(err)))
 	case s.Domain != "" && errors.Is(err, nats.ErrNoResponders):
-		return bolt.Outage(fmt.Errorf("jetstream: stream %s: %w: no server of domain %s can be reached; is that its name?", s.Stream, err, s.Domain))
+		return bolt.Outage(fmt.Errorf("jetstream: stream %s: %w: no server of domain %s can be reached; is that its name, "+
+			"or is $JS.%[3]s.API.> imported from the stream's account?", s.Stream, err, s.Domain))
 	default:
 		return bolt.Outage(fmt.Errorf("jetstream: stream %s: %w", s.Stream, natscheck.Explain(s.forbidden(err, s.leader.Subject("STREAM.INFO")))))
 	}
@@ -215,7 +218,8 @@ func (s *publisher) check(ctx context.Context, info *jetstream.StreamInfo) error
 	}
 	name, err := s.js.StreamNameBySubject(ctx, s.Subject)
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
-		return fmt.Errorf("%w: subject %s is not one of its subjects %q: add it", ErrUnfit, s.Subject, info.Config.Subjects)
+		return fmt.Errorf("%w: subject %s is not one of its subjects %q: add it, or import it from another account "+
+			"under its own name", ErrUnfit, s.Subject, info.Config.Subjects)
 	} else if err == nil && name != s.Stream {
 		return fmt.Errorf("%w: subject %s is stream %s's", ErrUnfit, s.Subject, name)
 	}

@@ -43,10 +43,12 @@ func (s *publisher) describe(ctx context.Context) (*jetstream.StreamInfo, error)
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	asked := time.Now()
-	info, err := s.leader.info(ctx)
+	answer, err := s.leader.ask(ctx, struct{}{})
 	if err != nil {
 		return nil, err
 	}
+	info := &answer.StreamInfo
+	s.domain = answer.Domain
 	if info.TimeStamp.IsZero() {
 		info.TimeStamp = asked
 	}

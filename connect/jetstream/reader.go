@@ -14,6 +14,7 @@ import (
 	"github.com/askback/askback/internal/base/retry"
 	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/connector/source/reading"
+	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/spout"
 )
 
@@ -58,9 +59,8 @@ type reader struct {
 	passed  uint64 // how many of the span's holes lie before next
 	bytes   int    // the most that one pull asks for
 	batches chan batch
-	wake    func() // tells the task of a batch
-	// refusesRisks is that of the task's rules.
-	refusesRisks bool
+	wake    func()      // tells the task of a batch
+	rules   rules.Rules // of the task
 	// caughtUp means that the last consumer has ended only to make way for one with filters.
 	caughtUp bool
 	// unbound means that nothing has been handed over of a stream that rolls, so the reading may yet begin later; see overtaken.
@@ -78,13 +78,13 @@ type reader struct {
 	purged uint64        // those before it have been removed
 }
 
-func startReader(in *input, sp span, next, passed uint64, wake func(), refusesRisks bool) *reader {
+func startReader(in *input, sp span, next, passed uint64, wake func(), under rules.Rules) *reader {
 	if wake == nil {
 		wake = func() {}
 	}
 	r := &reader{
 		input: in, span: sp, next: next, passed: passed, bytes: pullBytes, unbound: sp.rolls && next == sp.start,
-		batches: make(chan batch, 1), wake: wake, refusesRisks: refusesRisks, answered: time.Now(),
+		batches: make(chan batch, 1), wake: wake, rules: under, answered: time.Now(),
 		leader: newStreamLeader(in.nc, in.domain, in.stream),
 	}
 	r.close = routine.Start(context.Background(), r.run)

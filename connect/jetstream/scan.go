@@ -53,6 +53,9 @@ func (s *publisher) next(ctx context.Context, subject string, from uint64) (sigh
 	m, err := s.leader.Get(ctx, jsapi.Query{Seq: from, NextFor: subject})
 	switch last := s.Conn.LastError(); {
 	case m.Seq != 0: // headers that cannot be read are not the sink's
+		if mark, ok := markOf(m.Header); wasScheduled(m.Header) && (!ok || mark.signature != s.signature) {
+			m.Header = nil // they are copied from the schedule, whose publisher may have ended long ago
+		}
 		return sighting{m.Seq, instantOf(m.Time), m.Header}, nil
 	case err == nil:
 		return sighting{}, nil

@@ -60,6 +60,10 @@ type typedSink[T any] struct {
 // New returns the writer of one task.
 func (s *typedSink[T]) New() stream.Writer[T] {
 	p := newPublisher(s.config, s.run, s.message != nil)
+	if edit, ok := any(s.message).(func(Message) Message); ok {
+		passOn := func(ctx context.Context, m Message) error { return p.passOn(ctx, &m, edit(m)) }
+		return &writer[T]{p, any(passOn).(func(context.Context, T) error)}
+	}
 	return &writer[T]{p, func(ctx context.Context, v T) error { return p.publish(ctx, p.id, s.message(v)) }}
 }
 

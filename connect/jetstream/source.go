@@ -28,10 +28,12 @@ type Message struct {
 	// which were meant for its stream.
 	Header nats.Header
 	// ID is the message's id, the header Nats-Msg-Id: a stream drops a message whose id it took within its duplicate window.
-	// A sink makes one if it is empty; see the package's comment.
+	// A sink makes one if it is empty; see the package's comment. It also does for a message that was read, and reaches
+	// the sink with the Seq, the Header and the ID that it came with. To keep that id, give it to a new Message.
 	ID string
 	// Seq is the number of the message in its stream. Of a message that has one a sink leaves out the headers that say how it
-	// came there: Nats-Stream-Source, Nats-Batch-…, Nats-Schedule…, Nats-Incr and Nats-Counter-Sources.
+	// came there: Nats-Stream-Source, Nats-Batch-…, Nats-Scheduler, Nats-Schedule-Next, Nats-Incr and
+	// Nats-Counter-Sources.
 	Seq  uint64
 	Time time.Time // when the stream took the message, in UTC; a sink ignores it
 }
@@ -60,6 +62,9 @@ type Source[R any] struct {
 // Messages returns a typed source that reads a stream from its first message on, and follows it for ever:
 //
 //	orders := stream.From(t, "orders", jetstream.Messages(nc, "ORDERS").Subjects("orders.eu.>"))
+//
+// It emits delete markers, which have the header Nats-Marker-Reason or KV-Operation. It passes over schedules, and
+// emits the messages that they cause.
 func Messages(nc *nats.Conn, name string) *Source[stream.Reader[Message]] {
 	return &Source[stream.Reader[Message]]{
 		input: input{nc: nc, stream: name},
@@ -83,13 +88,14 @@ func Spout(nc *nats.Conn, name string, columns ...Column) *Source[spout.Spout] {
 }
 
 // Subjects restricts what is read to some subjects, in which "*" stands for a token and a final ">" for the rest.
-// A message that several of them select is read once.
+// A message that several of them select is read once. A filter that can select nothing of the stream is ErrUnfit.
 func (s *Source[R]) Subjects(filters ...string) *Source[R] {
 	s.subjects = slices.Clone(filters)
 	return s
 }
 
 // Domain names the JetStream domain of the stream. The default is that of the server to which the connection leads.
+// For a stream of another account it is the NAME under which that account's API is imported as $JS.NAME.API.>.
 func (s *Source[R]) Domain(name string) *Source[R] { s.domain = name; return s }
 
 // AllowGaps declares that messages may be lost: those that expire, are purged or are deleted before they are read are passed
@@ -120,7 +126,7 @@ func (s *Source[R]) BySubject() *Source[R] { s.bySubject = true; return s }
 // default is one for each message.
 //
 // If a message has an ID, that of a line is the same with "#" and the offset of the line's first byte, such as "k#0" and "k#12".
-// Its Header has no Nats-Msg-Id. So a stream to which the lines are published keeps them all.
+// Its Header has the message's id as Askback-Line-Of, and no Nats-Msg-Id.
 func (s *Source[R]) Lines() *Source[R] { s.lines = true; return s }
 
 // Purge removes from the stream the messages that have been read and that no restored task needs again: those of the subjects that are read, also

@@ -30,6 +30,8 @@ type span struct {
 	// rolls means that start is the front of a stream whose limits remove messages all the time. It is not part of a position:
 	// once there is one, start is binding.
 	rolls bool
+	// stray describes a filter that can select no message; "" if there is none. It is not part of a position either.
+	stray string
 }
 
 // decide asks the stream where the reading begins and ends.
@@ -58,8 +60,33 @@ func (in *input) decide(ctx context.Context) (span, error) {
 		s.end = s.base
 	}
 	s.rolls = in.from == 0 && !in.gaps && s.start == info.State.FirstSeq && rolls(info)
+	if s.stray, err = in.strayFilter(ctx, leader, &info.Config); err != nil {
+		return span{}, err
+	}
 	s.witness, err = leader.last(ctx, info.State)
 	return s, err
+}
+
+// strayFilter describes the first filter that selects neither a subject of the stream nor a message that it has. The
+// settings of a stream that copies others, or that renames subjects, do not tell which subjects it stores.
+func (in *input) strayFilter(ctx context.Context, leader *streamLeader, c *jetstream.StreamConfig) (string, error) {
+	if c.Mirror != nil || len(c.Sources) > 0 || c.SubjectTransform != nil {
+		return "", nil
+	}
+	for _, filter := range in.subjects {
+		if slices.ContainsFunc(c.Subjects, func(subject string) bool { return meets(filter, subject, true) }) {
+			continue
+		}
+		m, err := leader.next(ctx, 1, []string{filter})
+		if err != nil {
+			return "", err
+		}
+		if m.seq == 0 {
+			return fmt.Sprintf("filter %q can select none of the subjects %q of stream %s: correct Subjects, "+
+				"or add the subject to the stream", filter, c.Subjects, in.stream), nil
+		}
+	}
+	return "", nil
 }
 
 // rolls reports whether a stream has limits that remove its oldest messages, and has lost some.

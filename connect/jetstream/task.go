@@ -28,6 +28,7 @@ type task struct {
 	rules           rules.Rules
 	span            span
 	chosen          bool // the span is in no stored position; see anchor
+	decodes         bool // it emits values, and no messages
 
 	cursor
 	units  reading.Units // of the values that it has decoded
@@ -108,7 +109,7 @@ func (t *task) scan() bool {
 		t.next, t.passed = m.seq, m.passed
 		due := (t.parallel == 1 || t.key(m)%uint64(t.parallel) == uint64(t.index)) && (len(t.earlier) == 0 || !t.emittedEarlier(m))
 		switch rest := m.data[t.offset:]; {
-		case !due, t.lines && len(rest) == 0:
+		case !due, t.lines && len(rest) == 0, m.header != nil && t.leavesOut(m.header):
 			t.pass(m)
 			t.room -= 16
 		case !t.lines:
@@ -127,6 +128,15 @@ func (t *task) scan() bool {
 		}
 	}
 	return false
+}
+
+// leavesOut reports whether a message is no input. The server removes a schedule when it is due, so no replay could
+// emit it again. A marker is told from a value only by its headers, which rows and decoded values do not have.
+func (t *task) leavesOut(h nats.Header) bool {
+	if h.Get(scheduleHeader) != "" {
+		return t.rules.KnowsSchedules()
+	}
+	return (t.decodes || len(t.columns) > 0) && t.rules.MarkersAreNoValues() && isMarker(h)
 }
 
 // take takes what scan has found.
@@ -151,8 +161,11 @@ func (t *task) load() error {
 	if t.parallel == 0 {
 		return errors.New("jetstream: Next before Open")
 	}
+	if t.chosen && t.span.stray != "" { // a task that has read before goes on, though the stream was edited
+		return bolt.Permanent(fmt.Errorf("%w: %s", ErrUnfit, t.span.stray))
+	}
 	if t.reader == nil && !t.ended() {
-		t.reader = startReader(t.input, t.span, t.next, t.passed, t.wake, t.rules.RefusesRisks())
+		t.reader = startReader(t.input, t.span, t.next, t.passed, t.wake, t.rules)
 	}
 	if t.batch.upTo >= t.next {
 		t.next, t.passed, t.batch.upTo = t.batch.upTo+1, t.batch.passed, 0
@@ -297,6 +310,9 @@ func (r *messageReader) Next(ctx context.Context, out func(Message)) error {
 func (r *messageReader) lineID(m *message, inHeader string) string {
 	if r.of != m.seq || inHeader != "" {
 		r.of, r.id = m.seq, inHeader
+		if inHeader != "" && r.rules.ReadIDsStayBehind() {
+			m.header.Set(linesHeader, inHeader)
+		}
 		if delete(m.header, nats.MsgIdHdr); len(m.header) == 0 {
 			m.header = nil
 		}

@@ -13,3 +13,16 @@ func (r Rules) SinceDropsEarlier() bool { return r != First }
 // loses the headers that were meant for the stream from which it comes. Release 0.1 kept them, so
 // the next stream checked Nats-Expected-Last-Sequence, or obeyed Nats-Rollup, once more.
 func (r Rules) HeadersLoseOrders() bool { return r != First }
+
+// ReadIDsStayBehind reports whether a JetStream sink gives a message that was read from a stream an id of its own.
+// Up to release 0.4 it kept the id that the message had, so a stream dropped a message that moved to another of its
+// subjects, and all copies of one but the first. The lines of a message did not name its id in a header.
+func (r Rules) ReadIDsStayBehind() bool { return !r.upTo(Eighth) }
+
+// KnowsSchedules reports whether a JetStream source passes over schedules, and a sink obeys the schedule that was set on
+// a message that had been read. Up to release 0.4 a schedule was emitted as any message, and the sink removed its headers.
+func (r Rules) KnowsSchedules() bool { return !r.upTo(Eighth) }
+
+// MarkersAreNoValues reports whether a JetStream source without headers passes over delete markers. Up to release 0.4
+// it emitted or decoded their empty data.
+func (r Rules) MarkersAreNoValues() bool { return !r.upTo(Eighth) }

@@ -1,0 +1,98 @@
+package jetstream
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/askback/askback/format"
+	"github.com/askback/askback/internal/testkit/must"
+	"github.com/askback/askback/spout"
+)
+
+func allowSchedules(c *jetstream.StreamConfig) { c.AllowMsgSchedules = true }
+
+// schedule has the server publish to out.d after a time.
+func (g *stage) schedule(name any, after time.Duration) {
+	due := "@at " + time.Now().Add(after).UTC().Format(time.RFC3339)
+	must.Get(g.js.PublishMsg(g.Context(), &nats.Msg{Subject: fmt.Sprint("out.later.", name),
+		Header: nats.Header{scheduleHeader: {due}, "Nats-Schedule-Target": {"out.d"}}}))
+}
+
+// A source that was away finds holes where schedules were. It fails only if there are more holes than that.
+func TestHolesOfSchedules(t *testing.T) {
+	const many = searchBatch + 10
+	for _, also := range []string{"nothing", "deletion", "replacement"} {
+		onStage(t, also, allowSchedules, func(g *stage) {
+			g.schedule("before", time.Minute)
+			r := begun(g.T, Messages(g.config.Conn, "out"))
+			for i := range many {
+				g.schedule(i, time.Duration(1+i%3)*time.Minute)
+			}
+			ack := must.Get(g.js.Publish(g.Context(), "out.a", nil))
+			g.schedule("pending", time.Hour)
+			switch also {
+			case "deletion":
+				check(g, g.stream().DeleteMsg(g.Context(), ack.Sequence))
+			case "replacement":
+				g.schedule("pending", time.Hour)
+			}
+			time.Sleep(5 * time.Minute)
+			var got string
+			var err error
+			for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
+				err = r.Next(g.Context(), func(m Message) { got += strings.TrimPrefix(m.Subject, "out.") })
+				if errors.Is(err, spout.ErrIdle) {
+					err = nil
+				} else if err != nil {
+					break
+				}
+			}
+			switch {
+			case also == "nothing" && (err != nil || got != "a"+strings.Repeat("d", many+1)):
+				g.Errorf("%d messages %.20q: %v", len(got), got, err)
+			case also != "nothing" && (!errors.As(err, new(*MissingError)) || !strings.Contains(err.Error(), "schedules")):
+				g.Errorf("error %v", err)
+			}
+		})
+	}
+}
+
+// The server copies the headers of a schedule to each of its messages, long after the job that wrote it has ended.
+func TestScheduledMessageIsNoOtherJob(t *testing.T) {
+	onStage(t, "repeated", allowSchedules, func(g *stage) {
+		must.Get(g.js.PublishMsg(g.Context(), &nats.Msg{Subject: "out.later", Header: nats.Header{
+			scheduleHeader: {"@every 1m"}, "Nats-Schedule-Target": {"out.d"}, originHeader: {"other"}}}))
+		time.Sleep(90 * time.Second)
+		if m := must.Get(g.task(0, 1).next(g.Context(), "out.d", 1)); m.seq == 0 || m.header.Get(originHeader) != "" {
+			g.Errorf("message %d has the headers %q", m.seq, m.header)
+		}
+	})
+}
+
+func TestMarkerOfTheServerIsNoValue(t *testing.T) {
+	expires := func(c *jetstream.StreamConfig) {
+		c.MaxAge, c.AllowMsgTTL, c.SubjectDeleteMarkerTTL = time.Minute, true, time.Hour
+	}
+	onStage(t, "expired", expires, func(g *stage) {
+		must.Get(g.js.Publish(g.Context(), "out.a", []byte("1")))
+		time.Sleep(90 * time.Second)
+		must.Get(g.js.Publish(g.Context(), "out.b", []byte("2")))
+		r := Read(Messages(g.config.Conn, "out").Ends(), format.JSON[int]()).New().(*typedReader[int])
+		check(g, r.core.Open(taskContext(1)))
+		defer func() { check(g, r.core.Close()) }()
+		var got []int
+		var err error
+		for ; err == nil || errors.Is(err, spout.ErrIdle); time.Sleep(time.Millisecond) {
+			err = r.Next(g.Context(), func(n int) { got = append(got, n) })
+		}
+		if fmt.Sprint(got, err) != "[2] EOF" || r.core.next != 4 {
+			g.Errorf("%v, %v, before message %d", got, err, r.core.next)
+		}
+	})
+}
