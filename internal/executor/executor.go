@@ -108,6 +108,7 @@ type Executor struct {
 	gone      status.Task        // its counts are those of the incarnations that have ended
 	goneCore  task.Counters
 	at        []recovery.Position // positions of the last incarnation
+	unstored  uint64              // its recovery.Status.Unstored
 	committed msgid.Set           // what its sink, or that of an earlier one, has committed
 	position  []byte              // of a spout without a log
 	lost      lost                // the last incarnation
@@ -419,7 +420,7 @@ func (e *Executor) ended(in *incarnation, err error) error {
 	i.Lost = status.Lost(in.core.Lost())
 	e.goneCore.Add(in.core.Counters())
 	e.gone, i.Core = i.Task, e.goneCore
-	e.at = in.positions()
+	e.at, e.unstored = in.positions(), in.core.Status().Unstored
 	committed, _ := in.core.Committed()
 	e.committed = e.committed.Union(committed)
 	if s, ok := in.core.Operator().(spout.Spout); ok && e.opt.Log == nil {

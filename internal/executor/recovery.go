@@ -72,6 +72,8 @@ func (e *Executor) report(in *incarnation, rec *recovery.Recovery) {
 		again = rec.Reprocessed
 	case e.opt.Log == nil: // it begins where its sources are, and not where it has begun
 		again = 0
+	case in.core.Status().Followed:
+		again = e.unstored
 	}
 	r := Recovery{
 		Alias: e.info.Alias, Cause: e.lost.cause, Incarnation: e.info.Incarnation,

@@ -16,6 +16,7 @@ import (
 	"github.com/askback/askback"
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/faults"
+	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/strategy"
 	"github.com/askback/askback/topology"
@@ -84,6 +85,40 @@ func TestAckerRunKills(t *testing.T) {
 	t.Logf("seed %d: %v, %d tuples emitted again after a timeout, %d lost on the way", seed, r.Elapsed, again, r.Totals().Lost)
 	if r.Kills != 6 || r.Strategy != strategy.Acker || len(times) != n {
 		t.Errorf("seed %d: %d kills, %d squares: %+v", seed, r.Kills, len(times), r)
+	}
+}
+
+// A spout under strategy acker reprocesses the tuples behind its stored position, each counted once.
+func TestAckerCountsWhatASpoutRepeats(t *testing.T) {
+	const n, fatal = 6000, 4000
+	for _, every := range []time.Duration{time.Hour, 20 * time.Millisecond} {
+		var control *faults.Controller
+		var killed sync.Once
+		var calls atomic.Uint64
+		b := topology.New("repeats")
+		b.Spout("numbers", spout.Generate(n, func(i int64, out spout.Emitter) error {
+			calls.Add(1)
+			return out.Row().Int(i).Emit()
+		}).Rate(2*n)).Fields("n")
+		for _, name := range []string{"a", "b"} {
+			b.Bolt(name, bolt.Func(func(_ context.Context, t tuple.Tuple, _ bolt.Emitter) error {
+				if t.Int(0) >= fatal {
+					killed.Do(func() { control.Kill(msgid.Alias{Operator: "numbers"}) })
+				}
+				return nil
+			})).Shuffle("numbers")
+		}
+		r, err := askback.Run(t.Context(), b, askback.WithStrategy(strategy.Acker), askback.WithSnapshotEvery(every),
+			faults.Control(func(c *faults.Controller) { control = c }))
+		if err != nil || len(r.Recoveries) != 1 {
+			t.Fatalf("%v: %+v", err, r)
+		}
+		// The count is higher if the kill comes between the write of a snapshot and its answer.
+		got, repeated := r.Recoveries[0].Reprocessed, calls.Load()-n
+		if got < repeated || got > n || every == time.Hour && got != repeated {
+			t.Errorf("snapshots every %v: %d tuples count as reprocessed, and %d were emitted again", every, got, repeated)
+		}
+		t.Log(got, repeated)
 	}
 }
 

@@ -171,6 +171,11 @@ type Status struct {
 	Counters   Counters
 	Recovery   Recovery
 
+	// Unstored is how many tuples a spout has emitted behind its stored position, if Followed. Outputs do not
+	// tell that: they begin anew with each incarnation, and count the reports to the ledger too.
+	Unstored uint64
+	Followed bool // the task is a spout whose tuples are followed to their ends
+
 	// Unconsumed has, while the task is parked, the frames that wait on each input.
 	Unconsumed [][]channel.Frame
 	// Seen has, while the task is parked, the last item of each output that its target has or needs.

@@ -19,6 +19,9 @@ type Machine struct {
 	uploading bool
 	last      bool // the snapshot that is uploading was taken when the spout's input was drained
 	ended     bool
+
+	// How many of the spout's tuples lie before the position that is being stored, and before the durable one.
+	frozen, stored uint64
 }
 
 // Over returns the factory of machines over those of another strategy, which transport the frames. They need not retain or
@@ -52,10 +55,11 @@ func (m *Machine) Step(ev recovery.Event, do *recovery.Actions) {
 		m.ended = true
 	case recovery.Frozen:
 		m.last = m.drained()
+		_, m.frozen = m.tracker.Pending().Emitted()
 		do.Add(recovery.Action{Kind: recovery.Upload})
 		return
 	case recovery.Uploaded:
-		m.uploading = false
+		m.uploading, m.stored = false, m.frozen
 		if m.last {
 			m.tracker.Pending().Stored()
 		}
@@ -94,5 +98,7 @@ func (m *Machine) Status() *recovery.Status {
 		sooner(at)
 	}
 	s.Retained += p.Bytes()
+	emitted, _ := p.Emitted()
+	s.Followed, s.Unstored = true, emitted-m.stored
 	return s
 }

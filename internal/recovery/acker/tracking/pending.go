@@ -44,6 +44,7 @@ type Pending struct {
 	front    int    // polls before it are done with
 	poll     uint64 // the number of polls[0]
 	position []byte // the spout's position after a restart
+	before   uint64 // tuples of the spout that lie before position
 
 	ended bool // the spout's input has
 	safe  bool // all of it is processed, and the position is stored
@@ -66,6 +67,7 @@ type Tuple struct {
 type poll struct {
 	open     int    // tuples that are not done
 	position []byte // the spout's position after it
+	emitted  uint64 // tuples of the spout that lie before position
 }
 
 const (
@@ -99,6 +101,9 @@ func (p *Pending) Stored() { p.safe = true }
 
 // Position returns the spout's position after a restart: before the oldest poll with a pending tuple.
 func (p *Pending) Position() []byte { return p.position }
+
+// Emitted returns how many tuples the spout has emitted, each counted once, and how many of them lie before Position.
+func (p *Pending) Emitted() (all, before uint64) { return p.emitted, p.before }
 
 // Bytes returns how many bytes of tuples are pending.
 func (p *Pending) Bytes() int { return p.bytes }
@@ -214,7 +219,7 @@ func (p *Pending) Complete(root uint64) (nth uint64, ok bool) {
 		p.patience = p.timeout
 	}
 	for ; p.front < len(p.polls) && p.polls[p.front].open == 0; p.front++ {
-		p.position = p.polls[p.front].position
+		p.position, p.before = p.polls[p.front].position, p.polls[p.front].emitted
 	}
 	if 2*p.front >= len(p.polls) {
 		p.polls = slices.Delete(p.polls, 0, p.front)
@@ -243,11 +248,11 @@ func (p *Pending) Polled(position []byte) {
 	p.counted = p.emitted
 	switch last := len(p.polls) - 1; {
 	case tuples > 0 && !p.manyPolls():
-		p.polls = append(p.polls, poll{tuples, position})
+		p.polls = append(p.polls, poll{tuples, position, p.emitted})
 	case last < p.front:
-		p.position = position
+		p.position, p.before = position, p.emitted
 	default:
-		p.polls[last].position = position
+		p.polls[last].position, p.polls[last].emitted = position, p.emitted
 	}
 }
 
