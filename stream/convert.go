@@ -19,6 +19,12 @@ import (
 // applies only where the stored values are exactly those of Old, so it may stay in the program. For that, Old and New must
 // differ in a field. Several conversions of a step form a chain: from the first type to the second, and on to the third.
 //
+// The accumulators of Mean, Min, Max, First, Last and Both have types without exported names. As Old or New, give a
+// struct with the fields that the refusal prints. This turns a Sum into Both of that Sum and a Count:
+//
+//	type both struct{ First, Second int64 }
+//	stream.Convert(t, "sum", func(sum int64) (both, error) { return both{First: sum}, nil })
+//
 // A restored task may call f again for the same value, and must get the same result. Keys are not converted.
 func Convert[Old, New any](t *Topology, step string, f func(Old) (New, error)) {
 	c := shape.Conversion{Old: reflect.TypeFor[Old](), New: reflect.TypeFor[New](), Do: func(from, to unsafe.Pointer) (err error) {

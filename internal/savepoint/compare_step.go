@@ -338,7 +338,7 @@ func (c *comparison) compareValues(was string, t *Table, s *Declared) bool {
 		switch {
 		case m.Alike != nil:
 			c.note(step, Refused, "stream.Convert cannot tell %v from %v, since both are stored as %v, and would convert its own results: "+
-				"give the new type a field of another name", m.Alike.Old, m.Alike.New, m.Was)
+				"give the new type a field of another name, or leave Convert out", m.Alike.Old, m.Alike.New, m.Was)
 		case m.Now == nil:
 			if m.Droppable && len(fit.Added) == 0 {
 				c.gone = append(c.gone, whole+m.Path)

@@ -55,7 +55,7 @@ type setter func(v any, p unsafe.Pointer) error
 // Fit matches the form to a target. Without a conversion only those changes fit that lose nothing.
 func (f Form) Fit(to Target) *Fit {
 	fit := &Fit{form: f}
-	fit.set = matcher{to, fit, false}.match(f.Shape, to.ShapeOf(to.Type), "")
+	fit.set = matcher{Target: to, fit: fit}.match(f.Shape, to.ShapeOf(to.Type), "")
 	gone := func(path string) bool {
 		return slices.ContainsFunc(fit.Misfits, func(m Misfit) bool { return m.Path == path && m.Now == nil })
 	}
@@ -64,7 +64,7 @@ func (f Form) Fit(to Target) *Fit {
 	}
 	without, drops := &Fit{form: f, Followed: true}, to.Drops
 	to.Drops = func(path string) bool { return gone(path) || drops(path) }
-	without.set = matcher{to, without, false}.match(f.Shape, to.ShapeOf(to.Type), "")
+	without.set = matcher{Target: to, fit: without}.match(f.Shape, to.ShapeOf(to.Type), "")
 	return without
 }
 
@@ -81,6 +81,7 @@ type matcher struct {
 	Target
 	fit   *Fit
 	inKey bool // of a map: without one of their fields, keys would fall together
+	toOld bool // the values are read for a conversion, whose Old may be the user's copy of a struct of ours
 }
 
 func (m matcher) match(was, now *Shape, path string) setter {
@@ -105,7 +106,7 @@ func (m matcher) match(was, now *Shape, path string) setter {
 		m.fit.Followed = true
 		m.fit.Narrowed = append(m.fit.Narrowed, Misfit{Path: path, Was: was, Now: now})
 		return setUnlessNil(t, path, m.match(was.Elem, now, path))
-	case was.Kind != now.Kind || was.Len != now.Len || !slices.Equal(ours(was), ours(now)):
+	case was.Kind != now.Kind || was.Len != now.Len || !m.toOld && !slices.Equal(ours(was), ours(now)):
 		m.misfit(Misfit{Path: path, Was: was, Now: now})
 		return nil
 	case was.Kind == Struct:
@@ -113,7 +114,9 @@ func (m matcher) match(was, now *Shape, path string) setter {
 	case was.Kind == List || was.Kind == Array:
 		return setElements(t, m.match(was.Elem, now.Elem, path))
 	case was.Kind == Map:
-		return setMap(t, matcher{m.Target, m.fit, true}.match(was.Key, now.Key, path), m.match(was.Elem, now.Elem, path))
+		ofKey := m
+		ofKey.inKey = true
+		return setMap(t, ofKey.match(was.Key, now.Key, path), m.match(was.Elem, now.Elem, path))
 	case was.Kind == Pointer:
 		return setPointer(t, m.match(was.Elem, now.Elem, path))
 	case was.Kind.opaque():
@@ -145,22 +148,23 @@ func ours(s *Shape) (names []string) {
 // convert returns the setter of a chain of at most so many conversions from what is stored; nil if there is none.
 func (m matcher) convert(was, now *Shape, path string, most int) setter {
 	for _, c := range m.Conversions {
-		if c.New != now.Type || most == 0 {
+		move, reaches := m.reach(c.New, now)
+		if !reaches || most == 0 {
 			continue
 		}
 		var set setter
-		switch old, same := m.ShapeOf(c.Old), was.Equal(now); {
+		switch old, same := m.ShapeOf(c.Old), was.Equal(now) && slices.Equal(ours(was), ours(now)); {
 		case was.Equal(old):
 			if same {
 				m.misfit(Misfit{Path: path, Was: was, Now: now, Alike: &c})
 			}
-			set = matcher{Target{Drops: m.Drops}, m.fit, m.inKey}.match(was, old, path)
+			set = matcher{Target: Target{Drops: m.Drops}, fit: m.fit, inKey: m.inKey, toOld: true}.match(was, old, path)
 		case !same:
 			set = m.convert(was, old, path, most-1)
 		}
 		if set != nil {
 			m.fit.Converted = append(m.fit.Converted, c)
-			return c.after(set)
+			return c.movedBy(move, now.Type).after(set)
 		}
 	}
 	return nil

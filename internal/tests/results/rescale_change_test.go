@@ -45,6 +45,9 @@ func (c change) run(t *testing.T) (plan string, results []string, err error) {
 	}
 	now, choices := j.start(t, max(c.tasks[1], 2-2*c.tasks[1]), c.after), c.choices()
 	changes := runtime.Compare(must.Get(j.top.Builder().Build()), was, choices)
+	followRemedies(t, changes, choices, func(with savepoint.Choices) savepoint.Changes {
+		return runtime.Compare(must.Get(j.top.Builder().Build()), was, with)
+	})
 	var refused error
 	for _, k := range slices.Backward(now.tasks) {
 		steps := now.declaredBy(k)
