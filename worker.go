@@ -85,5 +85,10 @@ func describe(out io.Writer, b *topology.Builder, launch []byte, options []Optio
 		return err
 	}
 	spec.Points = cluster.Points{Keep: c.PointEvery >= 0, Every: max(0, c.PointEvery)}
-	return json.NewEncoder(out).Encode(spec)
+	line, err := json.Marshal(spec)
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(out, "\n%s\n", line) // the program may have printed a line without its end
+	return err
 }
