@@ -20,6 +20,13 @@ var optionOf = map[string]string{
 	"--from":                "WithSavepoint",
 	"--if-lost":             "WithIfLost",
 	"--max-record":          "WithMaxRecord",
+	"--skip":                "WithSkip",
+	"--no-output":           "WithoutOutput",
+	"--dir":                 "WithDir",
+	"--server":              "WithServer",
+	"--creds":               "WithCredentials",
+	"--ca":                  "WithCA",
+	"--durability":          "WithDurability",
 }
 
 var flagName = regexp.MustCompile(`--[a-z][a-z-]*`)

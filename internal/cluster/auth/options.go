@@ -109,7 +109,7 @@ func (o *Options) normalize(dir string) error {
 	o.MaxPayload = cmp.Or(o.MaxPayload, 1<<20)
 	o.MaxConnections = cmp.Or(o.MaxConnections, 4096)
 	if o.MaxConnections < leastConnections {
-		return fmt.Errorf("%w: MaxConnections is %d: want at least %d", ErrOptions, o.MaxConnections, leastConnections)
+		return fmt.Errorf("%w: --max-connections is %d: want at least %d", ErrOptions, o.MaxConnections, leastConnections)
 	}
 	o.Installed = cmp.Or(o.Installed, dir)
 	o.StoreDir = cmp.Or(o.StoreDir, filepath.Join(o.Installed, "store"))

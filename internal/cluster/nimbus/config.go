@@ -91,7 +91,7 @@ func (c *Config) check() error {
 		return fmt.Errorf("%w: Durability is %.80q: want %q or %q", ErrConfig, c.Durability, natslog.Process, natslog.Power)
 	}
 	if err := cluster.CheckTaskLogSize(c.TaskLogSize); err != nil {
-		return fmt.Errorf("%w: TaskLogSize: %w", ErrConfig, err)
+		return fmt.Errorf("%w: --task-log-size: %w", ErrConfig, err)
 	}
 	if c.Log == nil {
 		c.Log = zap.NewNop()

@@ -106,10 +106,11 @@ func (c *Config) check() error {
 	}
 	c.Dir = dir
 	if c.Slots < 0 || c.CPU < 0 || c.Memory < 0 || c.Processes < 0 || c.MaxLog < 0 || c.LogFiles < 0 || c.KeepLogs < 0 || c.StopWait < 0 {
-		return bad("Slots, CPU, Memory, Processes, MaxLog, LogFiles, KeepLogs and StopWait are 0 or more")
+		return bad("--slots, --cpu, --memory, --worker-processes, --max-log, --log-files, --keep-logs and " +
+			"--stop-wait are 0 or more")
 	}
 	if c.Processes > 0 && c.Processes < leastProcesses {
-		return bad("Processes is %d: want at least %d, which the Go runtime's threads need", c.Processes, leastProcesses)
+		return bad("--worker-processes is %d: want at least %d, which the Go runtime's threads need", c.Processes, leastProcesses)
 	}
 	if c.Detection != 0 && c.Detection < 2*cluster.HeartbeatEvery {
 		return bad("Detection is %v: want at least %v", c.Detection, 2*cluster.HeartbeatEvery)

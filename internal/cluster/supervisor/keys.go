@@ -40,7 +40,7 @@ func (k *keyFiles) open(cfg *Config) (err error) {
 			logged(err)
 		})
 		if err != nil {
-			return fmt.Errorf("%w: SecretsKey: %w", ErrConfig, err)
+			return fmt.Errorf("%w: --secrets-key: %w", ErrConfig, err)
 		}
 	}
 	if path := cfg.Connection.CA; path != "" {

@@ -23,13 +23,13 @@ import (
 
 func TestConfig(t *testing.T) {
 	for name, c := range map[string]Config{
-		"Name":      {Dir: "d", Name: "a.>"},
-		"Dir":       {Name: "a"},
-		"Tags":      {Dir: "d", Tags: []string{"../x"}},
-		"Slots":     {Dir: "d", Slots: -1},
-		"Detection": {Dir: "d", Detection: time.Millisecond},
-		"MaxLog":    {Dir: "d", MaxLog: -1},
-		"Processes": {Dir: "d", Processes: 5},
+		"Name":               {Dir: "d", Name: "a.>"},
+		"Dir":                {Name: "a"},
+		"Tags":               {Dir: "d", Tags: []string{"../x"}},
+		"--slots":            {Dir: "d", Slots: -1},
+		"Detection":          {Dir: "d", Detection: time.Millisecond},
+		"--max-log":          {Dir: "d", MaxLog: -1},
+		"--worker-processes": {Dir: "d", Processes: 5},
 	} {
 		if err := c.check(); !errors.Is(err, ErrConfig) || !strings.Contains(err.Error(), name) {
 			t.Errorf("%s: %v", name, err)

@@ -37,7 +37,7 @@ func ownerOf(runAs string, keys bool) (*owner, error) {
 			return &owner{name, uint32(uid), uint32(gid)}, nil
 		}
 	}
-	return nil, fmt.Errorf("%w: RunAs: there is no user %s to run workers as: make it, or name another", ErrConfig, try[0])
+	return nil, fmt.Errorf("%w: --run-as: there is no user %s to run workers as: make it, or name another", ErrConfig, try[0])
 }
 
 // checkOwnUser returns an error unless workers may run as the supervisor's own user, which is not root.
@@ -45,7 +45,7 @@ func checkOwnUser(runAs string, keys bool) error {
 	me, err := user.Current()
 	name := strconv.Itoa(os.Geteuid()) // the user of a container often has no other
 	if runAs != "" && runAs != name && (err != nil || me.Username != runAs) {
-		return fmt.Errorf("%w: RunAs %s: only root can run workers as another user", ErrConfig, runAs)
+		return fmt.Errorf("%w: --run-as %s: only root can run workers as another user", ErrConfig, runAs)
 	}
 	if runAs != "" || !keys {
 		return nil
@@ -53,7 +53,7 @@ func checkOwnUser(runAs string, keys bool) error {
 	if err == nil {
 		name = me.Username
 	}
-	return fmt.Errorf("%w: RunAs is not set: this supervisor is not root, so workers are its own user %s and can read its credentials: "+
+	return fmt.Errorf("%w: --run-as is not set: this supervisor is not root, so workers are its own user %s and can read its credentials: "+
 		"start it as root, or accept that with --run-as %[2]s", ErrConfig, name)
 }
 
