@@ -47,6 +47,9 @@ func TestMain(m *testing.M) {
 			if len(args) == 1 && args[0] == "clinic" {
 				return clinic(), nil
 			}
+			if len(args) == 1 && args[0] == "ranked" {
+				return ranked(), nil
+			}
 			if len(args) == 2 && args[0] == "visits" {
 				return visits(args[1]), nil
 			}

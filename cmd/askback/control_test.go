@@ -98,6 +98,7 @@ func TestBadArguments(t *testing.T) {
 		{"rebalance words --workers -1", "1 or more"},
 		{"rebalance words --parallel split", "such as split=4"},
 		{"rebalance words --parallel split=2 --parallel split=3", "once for each step"},
+		{"rebalance words --drop-state count", "need --parallel"},
 		{"rebalance words --parallel split=0", "want 1 to"},
 		{"rebalance words --parallel split=2 --workers 2", "one after the other"},
 		{"savepoint words", "savepoint NAME DEST"},

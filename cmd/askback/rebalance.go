@@ -13,11 +13,13 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/client"
 	"github.com/askback/askback/internal/cluster/view"
+	"github.com/askback/askback/internal/savepoint"
 )
 
 func rebalanceCommand() *cobra.Command {
 	var workers int
 	var parallel []string
+	var chosen choiceFlags
 	o := &oneTopology{
 		use: "rebalance NAME", short: "Place a topology's tasks afresh, or change how many there are",
 		long: `Rebalance spreads a topology over the supervisors as they are now, with another number of workers if --workers asks
@@ -26,31 +28,40 @@ Tasks that stay are not interrupted.
 
 With --parallel a step gets another number of tasks, and its state is divided anew. New workers load the state while the old
 ones work, so the cluster needs memory for both. After a short pause the topology goes on as another instance. If that
-fails, it goes on as it was.`,
+fails, it goes on as it was. State that cannot be divided is refused, unless --drop-state gives it up.`,
 		example: `  askback rebalance wordcount --workers 4
-  askback rebalance wordcount --parallel split=4`,
+  askback rebalance wordcount --parallel split=4
+  askback rebalance wordcount --parallel top=3 --drop-state top`,
 		flags: func(cmd *cobra.Command) {
 			cmd.Flags().IntVar(&workers, "workers", 0, "how many workers it is to have (default: as many as before)")
 			cmd.Flags().StringArrayVar(&parallel, "parallel", nil, "how many tasks a step is to have, such as split=4; may be given again")
+			chosen.bind(cmd)
 		},
 	}
 	var numbers map[string]int
+	var choices savepoint.Choices
 	o.check = func([]string) (err error) {
 		if workers < 0 {
 			return fmt.Errorf("--workers %d: want 1 or more", workers)
 		}
-		numbers, err = parseParallel(parallel)
-		if err == nil && len(numbers) > 0 && workers > 0 {
-			err = fmt.Errorf("--workers and --parallel: ask for one after the other")
+		if numbers, err = parseParallel(parallel); err != nil {
+			return err
 		}
-		return err
+		if len(numbers) > 0 && workers > 0 {
+			return fmt.Errorf("--workers and --parallel: ask for one after the other")
+		}
+		if choices, err = chosen.parse(); err != nil {
+			return err
+		}
+		return (&cluster.RebalanceRequest{Parallel: numbers, Choices: choices}).Check()
 	}
 	o.run = func(ctx context.Context, s *session, args []string) (err error) {
 		var r *cluster.Record
 		var pause time.Duration
 		if len(numbers) > 0 {
 			var done *client.Outcome
-			if done, err = s.Rescaled(ctx, args[0], numbers, func() { s.doing(args[0] + " is being rescaled") }, s.doing); err == nil {
+			begins := func() { s.doing(args[0] + " is being rescaled") }
+			if done, err = s.Rescaled(ctx, args[0], numbers, choices, begins, s.doing); err == nil {
 				r, pause = done.Record, done.Pause
 			}
 		} else if r, err = s.Rebalance(ctx, args[0], workers); err == nil && r.Move != "" {

@@ -117,7 +117,7 @@ func (t lifeTrial) inAskback() lifeSystem {
 			c.settle(d, done, 2)
 		},
 		rescale: func(c *change) {
-			done, err := d.client.Rescaled(t.ctx, lifeJob, map[string]int{countStep: 3}, func() {}, c.stage)
+			done, err := d.client.Rescaled(t.ctx, lifeJob, map[string]int{countStep: 3}, savepoint.Choices{}, func() {}, c.stage)
 			t.check(err)
 			c.settle(d, done, 3)
 		},

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/cluster/client"
+	"github.com/askback/askback/internal/savepoint"
 )
 
 const overloaded = "overloaded"
@@ -28,7 +29,7 @@ func (t *trial) rescaleOverloaded(opt lifeOptions) time.Duration {
 
 	t.doing = "rescale"
 	began := time.Now()
-	_, err := d.client.Rescaled(t.ctx, lifeJob, map[string]int{countStep: tasks + 1}, func() {}, func(string) {})
+	_, err := d.client.Rescaled(t.ctx, lifeJob, map[string]int{countStep: tasks + 1}, savepoint.Choices{}, func() {}, func(string) {})
 	t.check(err)
 	results(1)
 	took := time.Since(began)

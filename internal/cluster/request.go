@@ -236,10 +236,18 @@ type RebalanceRequest struct {
 	// this has only begun: Record.Handover is set until there is a HandoverResult with the Nonce.
 	Parallel map[string]int `json:"parallel,omitempty"`
 	Nonce    string         `json:"nonce,omitempty"`
+	// Choices count with Parallel.
+	Choices savepoint.Choices `json:"choices,omitzero"`
 }
 
-// Check returns an error unless the numbers of workers and of tasks are valid.
+// Check returns an error unless the numbers of workers and of tasks are valid, and the choices have a use.
 func (q *RebalanceRequest) Check() error {
+	switch {
+	case q.Choices.Restore:
+		return errors.New("a rebalance is no restore: the request must not say so")
+	case !q.Choices.IsZero() && len(q.Parallel) == 0:
+		return errors.New("--drop-state, --keep-state, --rename-state and --write-again need --parallel")
+	}
 	return cmp.Or(checkWorkers(q.Workers), CheckParallelism(q.Parallel))
 }
 
@@ -247,7 +255,8 @@ func (q *RebalanceRequest) Check() error {
 type SpecRequest struct {
 	Rescaled map[string]int      `json:"rescaled,omitempty"` // as in a Record
 	Parallel map[string]int      `json:"parallel"`
-	State    *savepoint.Manifest `json:"state,omitempty"` // asks for Spec.Changes
+	State    *savepoint.Manifest `json:"state,omitempty"`  // asks for Spec.Changes
+	Choices  savepoint.Choices   `json:"choices,omitzero"` // count with State
 }
 
 // A RestartRequest asks to end one task as by a crash.

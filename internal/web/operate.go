@@ -127,7 +127,7 @@ func rebalance(ctx context.Context, c *client.Client, name string, form url.Valu
 		return nil, cluster.CodeBadRequest.Errorf("ask for other workers and for other tasks one after the other")
 	}
 	return nil, untilBegun(ctx, func(ctx context.Context, begun func()) (*client.Outcome, error) {
-		return c.Rescaled(ctx, name, parallel, begun, nil)
+		return c.Rescaled(ctx, name, parallel, savepoint.Choices{}, begun, nil)
 	})
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/standin"
+	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/testkit/natstest"
 	"github.com/askback/askback/msgid"
 )
@@ -33,7 +34,7 @@ func changes(c *Client) map[string]func(context.Context) error {
 		"log-level":  func(ctx context.Context) error { return only(c.SetLogLevel(ctx, "words", "debug", 0)) },
 		"rebalance":  func(ctx context.Context) error { return only(c.Rebalance(ctx, "words", 2)) },
 		"rescale": func(ctx context.Context) error {
-			return only(c.Rescaled(ctx, "words", map[string]int{"a": 2}, func() {}, nil))
+			return only(c.Rescaled(ctx, "words", map[string]int{"a": 2}, savepoint.Choices{}, func() {}, nil))
 		},
 		"remove":   func(ctx context.Context) error { return only(c.RemoveHost(ctx, "a")) },
 		"programs": func(ctx context.Context) error { return only(c.Programs(ctx, cluster.ProgramsRequest{Remove: true})) },

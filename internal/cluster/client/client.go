@@ -18,6 +18,7 @@ import (
 	"github.com/askback/askback/internal/base/routine"
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
+	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/msgid"
 )
 
@@ -230,8 +231,10 @@ func (c *Client) Rebalance(ctx context.Context, name string, workers int) (*clus
 // when the change has begun, and doing, which may be nil, with each stage. The handover's result is
 // empty if there was none. If it fails, the topology goes on as before, and the error is a
 // *cluster.RequestError of CodeConflict.
-func (c *Client) Rescaled(ctx context.Context, name string, parallel map[string]int, begins func(), doing func(string)) (*Outcome, error) {
-	q := cluster.RebalanceRequest{Name: name, Parallel: parallel, Nonce: rand.Text()}
+func (c *Client) Rescaled(
+	ctx context.Context, name string, parallel map[string]int, choices savepoint.Choices, begins func(), doing func(string),
+) (*Outcome, error) {
+	q := cluster.RebalanceRequest{Name: name, Parallel: parallel, Choices: choices, Nonce: rand.Text()}
 	r, err := c.change(ctx, cluster.VerbRebalance, name, q)
 	if err != nil {
 		return nil, err

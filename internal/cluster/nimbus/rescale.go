@@ -25,7 +25,8 @@ func (t *term) rescale(ctx context.Context, who sender, q *cluster.RebalanceRequ
 		return err
 	}
 	return t.runAsync(func() {
-		spec, err := t.prepareRescale(ctx, slot, cluster.SpecRequest{Parallel: of.Parallel, Rescaled: steps}, exporters)
+		ask := cluster.SpecRequest{Parallel: of.Parallel, Rescaled: steps, Choices: q.Choices}
+		spec, err := t.prepareRescale(ctx, slot, ask, exporters)
 		if err != nil {
 			r.send(nil, err)
 			return

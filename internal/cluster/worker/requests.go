@@ -15,7 +15,6 @@ import (
 	"github.com/askback/askback/internal/cluster"
 	"github.com/askback/askback/internal/cluster/natscluster"
 	"github.com/askback/askback/internal/executor"
-	"github.com/askback/askback/internal/savepoint"
 	"github.com/askback/askback/internal/status"
 	"github.com/askback/askback/msgid"
 )
@@ -115,7 +114,7 @@ func (w *worker) endWith(alias msgid.Alias, m *member) {
 // onSpec answers with the program's Spec at other numbers of tasks.
 func (w *worker) onSpec(ask cluster.SpecRequest) (any, error) {
 	is := &w.launch.Spec
-	spec, err := DescribeFor(w.builder.Override(ask.Parallel).Rescale(ask.Rescaled), is.Strategy, configOf(&is.Settings), is.FrameSize, ask.State, savepoint.Choices{})
+	spec, err := DescribeFor(w.builder.Override(ask.Parallel).Rescale(ask.Rescaled), is.Strategy, configOf(&is.Settings), is.FrameSize, ask.State, ask.Choices)
 	if err != nil {
 		return nil, cluster.CodeConflict.Errorf("%s", status.OneLine(err))
 	}

@@ -58,10 +58,10 @@ func (c *Core) StartRescale(
 	if spec.Name != r.Spec.Name {
 		return nil, nil, cluster.CodeConflict.Errorf("a worker of %s describes topology %s", q.Name, spec.Name)
 	}
-	if spec.Plan == r.Plan() {
+	if spec.Plan == r.Plan() && q.Choices.IsZero() {
 		return nil, r, nil
 	}
-	n := &cluster.Successor{Deploy: r.Deploy(), Parallel: r.Parallel, Rescaled: steps}
+	n := &cluster.Successor{Deploy: r.Deploy(), Parallel: r.Parallel, Rescaled: steps, Choices: q.Choices}
 	n.Spec = *spec
 	n.Spec.Changes, n.Spec.Points = nil, r.Spec.Points
 	w := c.begin(now, t, &cluster.Handover{Kind: cluster.ForRescale, Nonce: q.Nonce, Next: n}, "")
