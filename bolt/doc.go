@@ -20,8 +20,6 @@
 //	}
 //
 //	func (l *Longest) Finish(_ context.Context, out bolt.Emitter) error { return out.Row().Bytes(l.word).Emit() }
-//	func (l *Longest) Snapshot() ([]byte, error)     { return bytes.Clone(l.word), nil }
-//	func (l *Longest) Restore(data []byte) error     { l.word = bytes.Clone(data); return nil }
 //
 //	b.Bolt("longest", func() bolt.Bolt { return &Longest{} }).Global("words").Fields("word")
 //
@@ -44,8 +42,29 @@
 // Snapshotter that emits and is no Committer is asked for a Snapshot before each call, and may get it back by Restore.
 // Once that is larger than 4 KiB, each failure restarts the task instead.
 //
-// A restored task begins with the zero value of each plain field. So a task fails if a bolt that is no Snapshotter
-// counts or collects in one. The tag `askback:"transient"` declares that the field may be lost.
+// # Plain fields
+//
+// The snapshot of a bolt that is no Snapshotter and no Identifier holds what has changed in its fields since Prepare,
+// exported or not. A restored task gets these changes after Prepare. What has not changed is a setting, and has the
+// value that the running program gives it, also in a nested struct or in an entry of a map.
+//
+// These are neither saved nor restored:
+//
+//   - fields with the tag `askback:"transient"`;
+//   - functions, channels, errors, and interfaces of other modules, such as io.Writer;
+//   - types of other modules with a lock, a channel or an interface inside, such as clients and loggers;
+//   - a struct of your own behind a pointer, if it has a channel and a method Close or Stop;
+//   - what the factory has captured, and so gives to each bolt.
+//
+// The task holds the bolt's own mutexes while it reads or writes fields. It fails at its next snapshot, and names the
+// field, if that holds a tuple, is a sync.Map with new entries, or holds a new struct with a handle. It also fails if
+// a call has opened a handle and has set a flag or made a map beside it: open handles in Prepare.
+//
+// A later program may add and remove fields, and change the types of numbers whose values fit. Its restore fails if a
+// saved field has another type, if one is gone while another is new, or if a changed slice begins with another length.
+//
+// Under an error policy the fields are copied before each call, so that a failed one can be undone. Beyond some 500
+// values, each failure restarts the task instead.
 //
 // Caveats: see the duties of a bolt at Bolt, above all determinism. An effect outside that is neither repeatable
 // nor a Committer's happens at least once.

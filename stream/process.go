@@ -32,8 +32,8 @@ import (
 //		stream.OnKeyed(stream.KeyBy(orders, Order.ID), (*Join).Order),
 //		stream.OnKeyed(stream.KeyBy(payments, Payment.OrderID), (*Join).Payment))
 //
-// A processor keeps its state in a State (OpenState), in a map of package state, or in its snapshot, as a bolt.Snapshotter;
-// fields of its own are empty again in a restored task. Its methods must be deterministic: time and chance come from the
+// A processor keeps its state in a State (OpenState), in a map of package state, in plain fields, which are
+// saved as those of a bolt are, or in its snapshot, as a bolt.Snapshotter. Its methods must be deterministic: time and chance come from the
 // Context. If P has a method Open(*Context) error, it is called first.
 //
 // One goroutine calls all methods of a processor. An error fails the topology unless the step declares another policy.

@@ -284,6 +284,7 @@ func (c *compiler) sample(at Error, n *Node) {
 		c.fail(at, "the bolt's factory returned nil: it must return a new bolt each time")
 		return
 	}
+	c.plan.Operators[len(c.plan.Operators)-1].Sample = b
 	if closer, ok := b.(io.Closer); ok {
 		defer guard(func() { _ = closer.Close() })
 	}

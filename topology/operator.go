@@ -20,6 +20,7 @@ type Operator struct {
 	Parallel int              // how many tasks it has, 1 to MaxParallel
 	Spout    spout.Source     // makes the spout of each task
 	Bolt     func() bolt.Bolt // makes the bolt of each task, anew in each incarnation
+	Sample   bolt.Bolt        // made and closed by Build. What a task's bolt shares with it is not saved
 
 	Streams []*Stream // its output, in the order declared
 	Inputs  []*Edge   // its input, in the order declared

@@ -243,7 +243,9 @@ func viewOfFile(ctx context.Context, f savepoint.File, m *savepoint.Manifest) (*
 }
 
 // ownTables are the words for the tables of what a source or a sink keeps by itself, which are stored under the name of a method.
-var ownTables = map[string]string{"Leave()": "position", "Position()": "position", "Snapshot()": "snapshot"}
+var ownTables = map[string]string{
+	"Leave()": "position", "Position()": "position", "Snapshot()": "snapshot", "Fields()": "fields",
+}
 
 // checkSavepoint reads a whole file, and prints its steps.
 func checkSavepoint(ctx context.Context, s *session, f savepoint.File) error {

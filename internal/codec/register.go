@@ -39,6 +39,9 @@ func Register(t reflect.Type, r Registered) error {
 	return nil
 }
 
+// IsRegistered reports whether the program has given a type a codec.
+func IsRegistered(t reflect.Type) bool { return registeredFor(t) != nil }
+
 func registeredFor(t reflect.Type) *Registered {
 	r, _ := registry.Load(t)
 	known, _ := r.(*Registered)

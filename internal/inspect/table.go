@@ -39,7 +39,7 @@ var kinds = map[string]string{
 	"results": kindValue, "rows": kindValue, "slices": kindWindow, "windows": kindWindow, "sessions": kindSession,
 	"left": kindHeld, "right": kindHeld, "held": kindHeld, "passed": kindSeen, "combined": kindPartial,
 	"clock": kindTime, "process.time": kindTime, "watermark": kindTime,
-	"Position()": kindPosition, "Snapshot()": kindSnapshot, "ranges": kindSlice,
+	"Position()": kindPosition, "Snapshot()": kindSnapshot, savepoint.Fields: kindSnapshot, "ranges": kindSlice,
 }
 
 func tablesOf(s *savepoint.Step) []*table {
@@ -68,6 +68,8 @@ func tablesOf(s *savepoint.Step) []*table {
 			}
 		case t.kind == kindPosition, of.Name == "Leave()" && s.Role == savepoint.Source:
 			t.kind, t.title, t.layout = kindPosition, "position", nil
+		case of.Name == savepoint.Fields:
+			t.title, t.layout = "fields", nil
 		case t.kind == kindSnapshot:
 			t.title, t.layout = "snapshot", nil
 		case t.kind == kindTime:

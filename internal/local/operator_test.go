@@ -348,7 +348,9 @@ func (b *runningCount) Restore(data []byte) error {
 }
 
 // flaky fails at the first try of some numbers.
-type flaky struct{ failed bool }
+type flaky struct {
+	failed bool `askback:"transient"`
+}
 
 func (b *flaky) Execute(_ context.Context, t tuple.Tuple, out bolt.Emitter) error {
 	if t.Int(0)%7 == 0 && !b.failed {

@@ -431,7 +431,7 @@ func (r *run) options(t *topology.Task) executor.Options {
 	o.Config.OnGone = r.tellGone
 	o.Config.OnWarning = func(step, text string) { r.onNotice(slog.LevelWarn, step, text) }
 	o.Config.OnInfo = func(step, text string) { r.onNotice(slog.LevelInfo, step, text) }
-	o.Config.WatchFields = true
+	o.Config.SaveFields = true
 	if r.opt.OnLost != nil {
 		o.Config.OnLost = func(g task.GivenUp) { r.opt.OnLost(r.plan, t, g) }
 	}

@@ -38,6 +38,7 @@ func (x *Instance) Description() ([]byte, error) {
 	steps, err := x.Describe()
 	var all []described
 	for i, d := range steps {
+		d.Tables = slices.DeleteFunc(d.Tables, func(t savepoint.Table) bool { return t.Name == savepoint.Fields })
 		if !describable(d.Settings) || len(d.Tables) == 0 {
 			continue
 		}

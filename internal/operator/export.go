@@ -23,6 +23,9 @@ func (x *Instance) Describe() (all []savepoint.Step, err error) {
 			}
 			table := savepoint.Table{Name: t.Name, Scope: t.Scope, Identity: t.Identity, Key: t.Key, Timers: t.Timers}
 			table.Use = t.uses()
+			if t.Name == savepoint.Fields {
+				table.Fields = s.fields.Names
+			}
 			if form != nil {
 				table.Form, table.Tags = form.form, form.tags
 			}

@@ -68,6 +68,7 @@ type Absorber struct {
 // imports returns the tables that a step can import.
 func (x *Instance) imports(s *step) []Table {
 	all, a := x.tables(s), s.Absorber
+	all = append(all, x.fieldsTable(s))
 	if s.Leftover != nil {
 		all = append(all, *s.Leftover)
 	}

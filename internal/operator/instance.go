@@ -100,6 +100,7 @@ type step struct {
 	heir   bool            // its writer has called Adopt
 	muted  *muted          // nil unless it is such a sink
 	left   [][]byte        // for its Carrier, during Import
+	fields *Fields         // nil unless the task saves them
 	guard  *guard          // nil unless it applies its policy in place
 
 	rawServed int  // how many maps of package state are in served

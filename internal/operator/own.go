@@ -20,7 +20,9 @@ func (s *step) carrier() savepoint.Carrier {
 
 // own returns the tables of what a reader, a processor or a writer keeps by itself. No state can have
 // the name of such a table. Its maps come first, as at a restore.
-func (x *Instance) own(s *step) []Table { return append(x.rawTables(s), x.ownBytes(s)...) }
+func (x *Instance) own(s *step) []Table {
+	return slices.Concat(x.rawTables(s), x.ownBytes(s), x.changedFields(s))
+}
 
 func (x *Instance) ownBytes(s *step) []Table {
 	if why := s.stuck(); why != "" {

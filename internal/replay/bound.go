@@ -103,7 +103,7 @@ func (r *replayed) machine(ctx context.Context, t *topology.Task, until checkpoi
 func (r *replayed) config(t *topology.Task) task.Config {
 	c := task.Config{
 		Plan: r.cfg.Plan, Task: t, Strategy: backtrack.New, FrameSize: r.cfg.FrameSize, Log: r.cfg.Logger, Hurry: true, ReadOnly: true, Replay: true, Rules: r.cfg.Rules,
-		Instance: r.cfg.Instance, Job: r.cfg.Job, Start: r.cfg.Start,
+		Instance: r.cfg.Instance, Job: r.cfg.Job, Start: r.cfg.Start, SaveFields: true,
 		Settings: recovery.Config{SnapshotEvery: recovery.Tick(time.Hour.Milliseconds())}, // nobody will be restored from one
 	}
 	c.Skips = func() []string { return r.cfg.Skips }

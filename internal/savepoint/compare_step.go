@@ -231,6 +231,8 @@ func (t *Table) title() string {
 		return fmt.Sprintf("the set of timers %q", t.Name)
 	case t.isRaw():
 		return "the " + t.Name
+	case t.isFields():
+		return t.fieldsTitle()
 	case t.Name == "Leave()": // no method of the user's
 		return "its position"
 	case strings.HasSuffix(t.Name, "()"):
@@ -244,6 +246,10 @@ func (t *Table) title() string {
 }
 
 func (c *comparison) compareTable(old *Step, t *Table, s *Declared) {
+	if t.isFields() {
+		c.compareFields(old, t, s)
+		return
+	}
 	fate, name := c.fate(&s.Step, *t)
 	now, own := s.Table(t.Name), t.serves(s.Settings.Kind) == t.Name
 	unseen := s.Unseen || s.Unprepared && t.isRaw() && now == nil

@@ -110,10 +110,10 @@ func (c *Choices) fate(s *Step, t Table) (fate, string) {
 	main, placed := t.serves(s.Settings.Kind), s.Table(t.Name) != nil
 	name := c.from(s) + "." + strings.TrimSuffix(main[strings.LastIndex(main, " ")+1:], "()")
 	// The tables of other steps than a Process depend on each other.
-	switch alone := s.Settings.Kind == meaning.Process || t.isRaw() || !placed && main == t.Name; {
+	switch alone := s.Settings.Kind == meaning.Process || t.isRaw() || t.isFields() || !placed && main == t.Name; {
 	case alone && !t.isClock() && slices.Contains(c.Drop, name):
 		return givenUp, name
-	case placed:
+	case placed, t.isFields():
 		return taken, name
 	case t.isClock() || main != t.Name:
 		return obsolete, name

@@ -103,6 +103,8 @@ type Table struct {
 	Timers bool   `json:"timers,omitempty"` // its values are the times of timers, in Unix nanoseconds
 	// Use tells how user code has used it. By that a table OfTask may be divided after all.
 	Use keyed.Use `json:"use,omitempty"`
+	// Fields names the plain fields that the table Fields holds.
+	Fields []string `json:"fields,omitempty"`
 }
 
 // Table returns the table of a name, or nil.
@@ -155,9 +157,14 @@ func (m *Manifest) Add(other *Manifest) {
 		own.Dead, own.Dropped, own.Finished = own.Dead+s.Dead, own.Dropped+s.Dropped, own.Finished || s.Finished
 		own.TimeEnded, own.Staged = own.TimeEnded || s.TimeEnded, own.Staged || s.Staged
 		for _, t := range s.Tables {
-			if same := own.Table(t.Name); same == nil {
+			same := own.Table(t.Name)
+			if same == nil {
 				own.Tables = append(own.Tables, t)
-			} else if same.Use |= t.Use; t.Scope == OfTask { // one task has seen that it is
+				continue
+			}
+			same.Use |= t.Use
+			same.addFields(t.Fields)
+			if t.Scope == OfTask { // one task has seen that it is
 				same.Scope = OfTask
 			}
 		}

@@ -186,7 +186,7 @@ func (c *comparison) compareGroupings(old *Step, s *Declared) {
 		return
 	}
 	for _, reason := range old.Meaning.Regrouped(&s.Meaning) {
-		if c.takes(old, s, (*Table).isRaw) {
+		if c.takes(old, s, (*Table).isRaw) || c.takes(old, s, (*Table).isFields) {
 			c.misread(old, s, reason+", so tuples would come to other tasks than their state")
 		} else if c.takes(old, s, func(t *Table) bool { return t.Name == "Snapshot()" }) { // which need not go by key
 			c.note(s.Name, Kept, "%s", reason)

@@ -10,7 +10,7 @@ const (
 	// Core is that of the task's own part of a snapshot. That part holds the position of a source or
 	// the state of a sink, whose reader cannot tell a newer version from the bytes of another
 	// operator. So raise Core with any of theirs. Version 7 adds the counts of marks,
-	// version 8 the description of state, and version 9 the task's rules.
+	// version 8 the description of state, and version 9 the task's rules and plain fields.
 	Core = 9
 	// CoreDelta stands in its place in an increment that has only the changes of that part.
 	CoreDelta = 0

@@ -83,7 +83,6 @@ func (l *loop) handled(what string, err error) bool {
 func (l *loop) consumed() {
 	l.called()
 	l.maps.Tidy()
-	l.fields.afterCall()
 	l.work = recovery.Action{}
 	l.handle(recovery.Event{Kind: recovery.Consumed})
 }

@@ -144,8 +144,8 @@ type Config struct {
 	// OnLost is called for each tuple that is dropped or becomes a dead letter, also when a restored task repeats
 	// that. It is called on the task's goroutine.
 	OnLost func(GivenUp)
-	// WatchFields has the task fail at a snapshot if a field of its operator accumulates; see package unsaved.
-	WatchFields bool
+	// SaveFields has snapshots hold the plain fields that the operator's code changes; see package fields.
+	SaveFields bool
 	// OnLatency is called by a task without outputs, with the largest age of the roots of a consumed frame.
 	OnLatency func(time.Duration)
 }

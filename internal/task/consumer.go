@@ -123,7 +123,6 @@ func (c *consumer) executeFrame() {
 			err = t.Err()
 		}
 		c.loans.Return(0)
-		c.fields.afterCall()
 		if c.phase.first.trying && err == nil {
 			c.passFirst()
 		}

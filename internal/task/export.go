@@ -21,8 +21,10 @@ type savepoints struct {
 
 // portable returns what exports and imports the operator's state.
 func (d *savepoints) portable() *operator.Instance {
+	if d.instance != nil {
+		return d.instance
+	}
 	switch op := d.cfg.Task.Operator; {
-	case d.instance != nil:
 	case d.op.typed != nil:
 		d.instance = d.op.typed
 	case op.System:
@@ -32,6 +34,9 @@ func (d *savepoints) portable() *operator.Instance {
 			Name: op.Name, Made: d.op.made, Fused: fusedSteps(op), Sink: d.cfg.Task.Sink() && op.Spout == nil, Semantics: op.Semantics,
 			Meaning: meaningOf(op), Position: positionOf(op),
 		}.Instance(d.prepared)
+	}
+	for _, s := range d.fields.steps {
+		d.instance.KeepFields(s.name, &s.Fields)
 	}
 	return d.instance
 }
@@ -106,6 +111,9 @@ func (c *Core) export(e *Export, maxBlock int, put func(block []byte)) (*Export,
 
 // describe returns the head or the end of the task's part.
 func (e *Export) describe() (*savepoint.Manifest, error) {
+	if _, err := e.of.appendFields(nil); err != nil { // it finds out which fields hold state
+		return nil, err
+	}
 	m, err := e.of.describe(e.id)
 	if e.noSamples {
 		for i := range m.Steps {

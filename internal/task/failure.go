@@ -59,7 +59,7 @@ func (c *consumer) failed(t tuple.Tuple, err error) (leave bool) {
 	c.retry.tries = 0
 	c.determinants.done()
 	if op.OnError == topology.Fail {
-		c.fail(c.tupleError(t, err))
+		c.fail(c.tupleError(t, c.undo.explain(err)))
 		return true
 	}
 	if restart {

@@ -32,6 +32,7 @@ func checkSnapshot(snapshot []byte) error {
 const coreUnreleased = 2
 
 // coreWithRules is the first version of the core's part that names the task's rules, behind its description.
+// Its plain fields follow them.
 const coreWithRules = 9
 
 // cutRules returns the format of the rules in the core's part of a snapshot, or 0, and what follows it.

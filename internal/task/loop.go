@@ -47,7 +47,7 @@ type loop struct {
 	determinants determinants
 	outputs      *outputs
 	tracker      *tracking.Tracker // nil unless the strategy follows tuples
-	fields       fieldWatch
+	fields       plainFields
 	maps         *keyed.Store // of the operator
 	loans        *keyed.Loans // of these
 	load         Load

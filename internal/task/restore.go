@@ -45,7 +45,6 @@ func NewCore(ctx context.Context, cfg Config, history *checkpoint.History, env E
 	}
 	c.consumer.inheritPoison()
 	c.consumer.planUndo()
-	c.watchFields()
 	c.startFlow()
 	c.startPortions()
 	restored = true
@@ -193,7 +192,12 @@ func (c *Core) makeOperator(ctx *taskContext) error {
 	} else if op.Tick > 0 && op.TimedUnder(int(c.cfg.Rules)) {
 		c.timer.tickEvery = max(1, recovery.Tick(op.Tick.Milliseconds()))
 	}
-	return c.prepareOperator(ctx)
+	c.findShared()
+	if err := c.prepareOperator(ctx); err != nil {
+		return err
+	}
+	c.recordFields(ctx.Muted())
+	return nil
 }
 
 // follow starts the tracker, if the strategy follows tuples and the task takes part in that.

@@ -16,6 +16,7 @@ type Seed struct {
 	lost Lost
 	eventTime
 	own   []byte // the operator's part of the result of encode
+	plain []byte // its plain fields
 	keyed [][]byte
 
 	history *checkpoint.History // for the files of keyed
@@ -30,7 +31,7 @@ func ReadSeed(cfg Config, h *checkpoint.History) (*Seed, *recovery.Status, error
 		return nil, nil, err
 	}
 	seed := &Seed{keyed: keyed, history: h}
-	if own, err = seed.lost.decode(upgrade.Core(own)); err == nil {
+	if seed.plain, own, err = seed.lost.decode(upgrade.Core(own)); err == nil {
 		own, err = seed.eventTime.decode(own)
 	}
 	if err != nil {
@@ -65,5 +66,8 @@ func (d *snapshots) adopt(s *Seed) error {
 		d.files.Reset() // they are in the other log
 	}
 	d.lost, d.clock.eventTime = s.lost, s.eventTime
+	if err := d.restoreFields(s.plain); err != nil {
+		return err
+	}
 	return d.resume(s.own)
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/keyed"
 	"github.com/askback/askback/internal/operator"
@@ -101,10 +100,6 @@ func (d *snapshots) freeze(full bool) {
 	own, at, err := d.encode()
 	if err != nil {
 		d.fail(fmt.Errorf("snapshot %v: %w", d.cfg.Task.Alias, err))
-		return
-	}
-	if err := d.findUnsaved(); err != nil {
-		d.fail(bolt.Permanent(err))
 		return
 	}
 	if full = d.freezeKeyed(full || d.chain == 0, own); full {
@@ -258,7 +253,9 @@ func (d *snapshots) encode() (b []byte, at int, err error) {
 	if b, err = d.appendDescription(d.appendMarks(append(d.last.buffer(), stored.Core))); err != nil {
 		return nil, 0, err
 	}
-	b = append(b, byte(d.cfg.Rules.Format()))
+	if b, err = d.appendFields(append(b, byte(d.cfg.Rules.Format()))); err != nil {
+		return nil, 0, err
+	}
 	b = binary.AppendUvarint(b, d.lost.Dead)
 	b = binary.AppendUvarint(b, d.lost.Dropped)
 	b = d.clock.eventTime.append(b)
@@ -303,7 +300,7 @@ func (d *snapshots) decode(b []byte) error {
 	if err := checkRules(b, d.cfg.Rules); err != nil {
 		return err
 	}
-	b, err := d.lost.decode(upgrade.Core(b))
+	plain, b, err := d.lost.decode(upgrade.Core(b))
 	if err == nil {
 		b, err = d.clock.eventTime.decode(b)
 	}
@@ -322,25 +319,29 @@ func (d *snapshots) decode(b []byte) error {
 			b = rest
 		}
 	}
+	if err := d.restoreFields(plain); err != nil {
+		return err
+	}
 	return d.resume(b)
 }
 
-// decode reads the version and the counts from the front of the core's part of a snapshot, and returns the rest.
-func (l *Lost) decode(b []byte) (rest []byte, err error) {
+// decode reads the version and the counts from the front of the core's part of a snapshot. It returns the plain fields
+// between them, and the rest.
+func (l *Lost) decode(b []byte) (plain, rest []byte, err error) {
 	if len(b) == 0 || b[0] < upgrade.FirstCore || b[0] > stored.Core {
-		return nil, fmt.Errorf("%w: unknown version", ErrSnapshot)
+		return nil, nil, fmt.Errorf("%w: unknown version", ErrSnapshot)
 	}
-	if _, b, err = cutRules(b); err != nil {
-		return nil, err
+	if plain, b, err = cutFields(b); err != nil {
+		return nil, nil, err
 	}
 	for _, n := range []*uint64{&l.Dead, &l.Dropped} {
 		v, width := binary.Uvarint(b)
 		if width <= 0 {
-			return nil, fmt.Errorf("%w: its counts are cut short", ErrSnapshot)
+			return nil, nil, fmt.Errorf("%w: its counts are cut short", ErrSnapshot)
 		}
 		*n, b = v, b[width:]
 	}
-	return b, nil
+	return plain, b, nil
 }
 
 // resume gives the operator its position or its state.

@@ -3,11 +3,13 @@ package task
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/keyed"
 	"github.com/askback/askback/internal/recovery"
+	"github.com/askback/askback/internal/task/fields"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/tuple"
 )
@@ -16,7 +18,8 @@ import (
 //
 //	keyed state of a bolt, a sink or a Process    by a keyed.Journal; a Process has its own
 //	a small Snapshotter                           by Restore, from a Snapshot before each call
-//	a larger one, and the library's other steps   by a restart of the task
+//	small plain fields                            by a fields.Journal
+//	larger ones, and the library's other steps    by a restart of the task
 //	a Snapshotter that is a sink or a Committer   by a restart too, since its Snapshot may write outside
 //
 // Without an error policy a failure ends the incarnation, and nothing here is needed.
@@ -33,6 +36,7 @@ type undo struct {
 	active  bool
 	journal *keyed.Journal // may be nil
 	own     []ownState
+	plain   []*fields.Journal
 	unknown bool // a snapshot was too large, has failed, or must not be taken
 }
 
@@ -51,6 +55,11 @@ func (c *consumer) planUndo() {
 	u.active = true
 	if op.typed == nil || op.typed.HasSink() {
 		u.journal = c.maps.Journal()
+	}
+	for _, s := range c.fields.steps {
+		if s.set != nil {
+			u.plain = append(u.plain, s.set.Journal())
+		}
 	}
 	add := func(_ string, b bolt.Bolt) { u.add(b, c.cfg.Task.Sink()) }
 	switch {
@@ -81,6 +90,9 @@ func (u *undo) begin() {
 	if u.journal != nil {
 		u.journal.Begin()
 	}
+	for _, j := range u.plain {
+		j.Begin()
+	}
 	for i := 0; i < len(u.own) && !u.unknown; i++ {
 		s := &u.own[i]
 		data, err := s.Snapshot()
@@ -101,12 +113,28 @@ func (u *undo) rollback() bool {
 	if u.journal != nil {
 		u.journal.Undo()
 	}
+	undone := true
+	for _, j := range u.plain {
+		undone = j.Undo() && undone
+	}
 	for i := 0; i < len(u.own) && !u.unknown; i++ {
 		if !u.own[i].restore() {
 			return false
 		}
 	}
-	return !u.unknown
+	return undone && !u.unknown
+}
+
+// explain adds to the error of a tuple's last try that a plain field was undone. If that counts the tries, each has
+// looked like the first.
+func (u *undo) explain(err error) error {
+	for _, j := range u.plain {
+		if field := j.Undone(); field != "" {
+			return fmt.Errorf("%w (each try has changed the field %s, and that was undone: "+
+				"if it must outlast a failed call, tag it `askback:\"transient\"`)", err, field)
+		}
+	}
+	return err
 }
 
 // restore reports whether the state is as before. It checks, since a Restore may count on an empty bolt.

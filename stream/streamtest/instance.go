@@ -93,7 +93,7 @@ func (in *instance) restore() error {
 	cfg := task.Config{
 		Plan: h.plan, Task: s.task, Strategy: in.machine, Settings: settings, FrameSize: frameSize, Now: h.Now, Rand: h.chance.Uint64,
 		Panics: &s.panics, Recycle: func(raw []byte) { clear(raw) }, Rules: h.rules, Deploy: func() uint64 { return h.deploy },
-		WatchFields: true,
+		SaveFields: true,
 	}
 	if !s.task.Operator.System {
 		cfg.Orders = in.orders
