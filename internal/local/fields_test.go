@@ -82,12 +82,13 @@ func rowsJob(declare func(b *topology.Builder, count func() bolt.Bolt, tasks int
 var fieldJobs = map[string]fieldJob{
 	"bolt": rowsJob(func(b *topology.Builder, count func() bolt.Bolt, tasks int) {
 		b.Spout("in", fieldNumbers()).Fields("n")
-		b.Bolt("op", count).Parallel(tasks).Global("in").Fields("result")
+		b.Bolt("op", count).Parallel(tasks).Shuffle("in").Fields("result")
 	}),
 	"chain": rowsJob(func(b *topology.Builder, count func() bolt.Bolt, tasks int) {
 		pass := bolt.Func(func(_ context.Context, t tuple.Tuple, out bolt.Emitter) error { return out.Emit(t.Int(0)) })
 		b.Spout("in", fieldNumbers()).Fields("n")
-		b.Bolt("op", bolt.Chain("pass", pass).Fields("n").Then("count", count).New).Parallel(tasks).Global("in").Fields("result")
+		chain := bolt.Chain("pass", pass).Fields("n").Then("count", count)
+		b.Bolt("op", chain.New).Parallel(tasks).Shuffle("in").Fields("result")
 	}),
 	"through": rowsJob(func(b *topology.Builder, count func() bolt.Bolt, _ int) {
 		b.Spout("op", spout.Through(fieldNumbers()).Fields("n").Then("count", count)).Fields("result")
@@ -250,7 +251,8 @@ func (c *fieldCache) Execute(_ context.Context, t tuple.Tuple, _ bolt.Emitter) e
 func TestFieldThatCannotBeSavedFailsTheJob(t *testing.T) {
 	t.Parallel()
 	b := topology.New("plain")
-	b.Spout("in", spout.Generate(1<<40, func(i int64, out spout.Emitter) error { return out.Emit(i) }).Rate(4000)).Fields("n")
+	endless := spout.Generate(1<<40, func(i int64, out spout.Emitter) error { return out.Emit(i) })
+	b.Spout("in", endless.Rate(4000)).Fields("n")
 	b.Bolt("op", func() bolt.Bolt { return new(fieldCache) }).Global("in")
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
