@@ -33,8 +33,8 @@ import (
 //		stream.OnKeyed(stream.KeyBy(payments, Payment.OrderID), (*Join).Payment))
 //
 // A processor keeps its state in a State (OpenState), in a map of package state, in plain fields, which are
-// saved as those of a bolt are, or in its snapshot, as a bolt.Snapshotter. Its methods must be deterministic: time and chance come from the
-// Context. If P has a method Open(*Context) error, it is called first.
+// saved as those of a bolt are, or in its snapshot, as a bolt.Snapshotter. Its methods must be deterministic: time and
+// chance come from the Context. If P has a method Open(*Context) error, it is called first.
 //
 // One goroutine calls all methods of a processor. An error fails the topology unless the step declares another policy.
 func Process[P, Out any](name string, new func() P, inputs ...Input[P, Out]) Stream[Out] {

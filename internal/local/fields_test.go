@@ -98,6 +98,9 @@ var fieldJobs = map[string]fieldJob{
 		in := stream.From(top, "in", stream.Generate(fieldTuples, func(i int64) int64 { return i }).Rate(4000))
 		keyed := stream.KeyBy(in, func(int64) int64 { return 0 })
 		results := stream.Process("op", factory, stream.OnKeyed(keyed, (*plainCounts).Number)).Parallel(tasks + 1)
+		if factory().label == "new" { // another plan
+			results = stream.Map(results.Rebalance(), "added", strings.ToLower)
+		}
 		stream.To(results.Rebalance(), "out", lastString{last})
 		return top, func() string { return fmt.Sprint(last.Load()) }
 	},
@@ -188,7 +191,8 @@ func TestPlainFieldsAreNotRescaled(t *testing.T) {
 		runHalf(t, fieldJobs[name], dir)
 		top, _ := fieldJobs[name](newPlainCounts("new", neverFails), 2)
 		_, err := askback.Run(t.Context(), top, dir)
-		if text := fmt.Sprint(err); !strings.Contains(text, "(counts)") || !strings.Contains(text, "--drop-state op.Fields") {
+		text := fmt.Sprint(err)
+		if !strings.Contains(text, "(counts)") || !strings.Contains(text, "--drop-state op.Fields") {
 			t.Fatalf("%s: got %v", name, err)
 		}
 		top, got := fieldJobs[name](newPlainCounts("new", neverFails), 2)

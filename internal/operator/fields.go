@@ -7,7 +7,7 @@ import (
 	"github.com/askback/askback/internal/savepoint"
 )
 
-// Fields are the plain fields of a step's user code. The task saves them, and lends them to the instance for savepoints.
+// Fields are the plain fields of a step's user code. The task lends them to the instance for savepoints.
 type Fields struct {
 	Changed bool     // at the last Save or Restore
 	Names   []string // of those that had changed at the last Save
@@ -45,8 +45,8 @@ func (x *Instance) fieldsTable(s *step) Table {
 			err = s.fields.Restore(data)
 		}
 		if err != nil {
-			return fmt.Errorf("step %q: %w: declare it as it was, or give its plain fields up with --drop-state %s.Fields",
-				s.Name, err, x.choices.Was(s.Name))
+			return fmt.Errorf("step %q: %w: declare it as it was, "+
+				"or give its plain fields up with --drop-state %s.Fields", s.Name, err, x.choices.Was(s.Name))
 		}
 		return nil
 	})

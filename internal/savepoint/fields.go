@@ -6,7 +6,8 @@ import (
 )
 
 // Fields is the table of the plain fields that user code has changed, with one entry for each task. A step lists it
-// only once a field has changed, so a new program does not declare it. Every step takes it, and checks it in the import.
+// only once a field has changed, so a new program does not declare it. Every step takes it, and checks it in the
+// import.
 const Fields = "Fields()"
 
 func (t *Table) isFields() bool { return t.Name == Fields }
@@ -32,8 +33,8 @@ func (c *comparison) compareFields(old *Step, t *Table, s *Declared) {
 		c.used[name] = true
 		c.noteDropped(s.Name, t.title(), name)
 	case old.Tasks != s.Tasks:
-		c.note(s.Name, Refused, "%s is not divided by the keys of the step's inputs, so it cannot go from %d to %d tasks: "+
-			"keep their number, or give it up with --drop-state %s; keyed state can be rescaled",
-			t.title(), old.Tasks, s.Tasks, name)
+		c.note(s.Name, Refused, "%s is not divided by the keys of the step's inputs, "+
+			"so it cannot go from %d to %d tasks: keep their number, or give it up with --drop-state %s; "+
+			"keyed state can be rescaled", t.title(), old.Tasks, s.Tasks, name)
 	}
 }

@@ -12,7 +12,8 @@ import (
 var (
 	errTuple = errors.New("holds a tuple.Tuple, and a tuple is valid only during the call: " +
 		"keep the values that you read from it")
-	errSyncMap = errors.New("is a sync.Map, which cannot be saved: one goroutine owns a task, so use a plain map; " + orTag)
+	errSyncMap = errors.New("is a sync.Map, which cannot be saved: " +
+		"one goroutine owns a task, so use a plain map; " + orTag)
 )
 
 const orTag = "if the field may be lost, tag it `askback:\"transient\"`"

@@ -276,7 +276,8 @@ func TestSettingsAreThoseOfTheNewProgram(t *testing.T) {
 		t.Error("settings were saved")
 	}
 	old.pointer = &rule{limit: 1}
-	for _, r := range []*rule{&old.nested, old.pointer, old.byName["a"], old.byName["1"], &old.rules[0], old.held.(*rule)} {
+	rules := []*rule{&old.nested, old.pointer, old.byName["a"], old.byName["1"], &old.rules[0], old.held.(*rule)}
+	for _, r := range rules {
 		r.hits = 7
 	}
 	old.rates["seen"], old.blocked = 7, append(old.blocked, "seen")

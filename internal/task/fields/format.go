@@ -10,7 +10,8 @@ import "github.com/askback/askback/internal/stored"
 //	objects   to the end; each the id of what a pointer or a map refers to, and a value. That of a map is a list of
 //	          keys and values in turns
 //
-// A patch is a value, which replaces the old one, or begins with a tag of its own. The tags are stored: never change one.
+// A patch is a value, which replaces the old one, or begins with a tag of its own. The tags are stored:
+// never change one.
 const (
 	tagZero byte = iota
 	tagTrue
