@@ -8,27 +8,38 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/bridge"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/operator/expiry"
 	"github.com/askback/askback/internal/stored/meaning"
 	"github.com/askback/askback/topology"
 )
 
-// compile makes the operators of a topology's steps. Parallel has numbers of tasks in place of the declared ones.
-func compile(t *Topology, parallel map[string]int) *topology.Builder {
-	c := operatorsOf(t, parallel)
+// compile adds the operators of a topology's steps to a builder; see bridge.Steps.
+func compile(t *Topology, b *topology.Builder, r bridge.Request) (map[bridge.Subscription]string, bool) {
+	c := operatorsOf(t, r)
+	if len(c.problems) == 0 { // else the links to spouts and bolts are broken
+		c.check()
+	}
+	problems := slices.Concat(t.problems, c.problems)
+	for _, err := range problems {
+		b.Reject(err)
+	}
+	if len(problems) > 0 {
+		return nil, false // operators of steps in error would only report the same in other words
+	}
+	c.route()
+	for _, o := range c.chains {
+		o.declare(b, c.lower(o))
+	}
+	return c.streamsForBolts(), true
+}
+
+// check connects the steps, and rejects what cannot run.
+func (c *compiler) check() {
+	t := c.t
 	c.checkRescaled()
 	c.checkConversions()
-	b := topology.New(t.name).Restart(t.restart).OnDisk(t.disk)
-	if t.standby {
-		b.Standby()
-	}
-	if t.maxLinger > 0 {
-		b.MaxLinger(t.maxLinger)
-	}
-	if t.maxDrift > 0 {
-		b.MaxDrift(t.maxDrift)
-	}
 	for _, n := range t.nodes {
 		c.connect(n)
 		c.checkKept(n)
@@ -36,9 +47,11 @@ func compile(t *Topology, parallel map[string]int) *topology.Builder {
 		c.checkInOrder(n)
 		c.checkTable(n)
 		c.checkResults(n)
+		c.checkTimeOfRows(n)
 	}
+	c.connectRows()
 	c.tieStreams()
-	if !slices.ContainsFunc(t.nodes, func(n *node) bool { return n.kind == source }) {
+	if !slices.ContainsFunc(t.all(), func(n *node) bool { return n.kind == source }) {
 		c.reject("", "has no source: begin with From")
 	}
 	for _, o := range c.chains {
@@ -47,24 +60,14 @@ func compile(t *Topology, parallel map[string]int) *topology.Builder {
 		}
 		c.checkRestart(o)
 		c.checkDisks(o)
+		c.checkRowsRead(o)
 		c.nameStreams(o)
 	}
-	for _, err := range slices.Concat(t.problems, c.problems) {
-		b.Reject(err)
-	}
-	if len(t.problems)+len(c.problems) > 0 {
-		return b // operators of steps in error would only report the same in other words
-	}
-	c.route()
-	for _, o := range c.chains {
-		o.declare(b, c.lower(o))
-	}
-	return b
 }
 
 type compiler struct {
 	t        *Topology
-	rescaled map[string]int // tasks by step, in place of the declared numbers
+	request  bridge.Request
 	chains   []*chain
 	of       map[*node]*chain
 	problems []error
@@ -94,9 +97,9 @@ func (c *compiler) refuse(n *node, format string, args ...any) {
 
 // checkRescaled rejects numbers of tasks that Parallel would reject, and names that no step has.
 func (c *compiler) checkRescaled() {
-	steps := namesOf(c.t.nodes)
-	for _, name := range slices.Sorted(maps.Keys(c.rescaled)) {
-		if tasks := c.rescaled[name]; !slices.Contains(steps, name) {
+	steps := namesOf(c.t.all())
+	for _, name := range slices.Sorted(maps.Keys(c.request.Rescaled)) {
+		if tasks := c.request.Rescaled[name]; !slices.Contains(steps, name) {
 			c.reject("", "there is no step %.80q whose number of tasks could be another: the steps are %s", name, strings.Join(steps, ", "))
 		} else if tasks < 1 || tasks > topology.MaxParallel {
 			c.reject(name, "%d tasks: take 1 to %d", tasks, topology.MaxParallel)
@@ -225,10 +228,7 @@ func (o *chain) declare(b *topology.Builder, op *operator.Operator) {
 		n.Tick(o.tick)
 	}
 	for _, in := range o.inputs {
-		from := in.from.name()
-		if name := in.streamName(); name != "" {
-			from += ":" + name
-		}
+		from := in.subscription()
 		switch in.stream.grouping {
 		case broadcast:
 			n.All(from)

@@ -49,12 +49,12 @@ func (n *node) endless() bool {
 // A synthetic source generates its values.
 type synthetic interface{ generates() }
 
-// awaits reports whether a sink waits for an output that stems from a source. ForEach does not if that source is
-// synthetic: such a job is a load or a test, and may run just for its state.
+// awaits reports whether a sink or a bolt waits for an output that stems from a source. ForEach does not if that source
+// is synthetic: such a job is a load or a test, and may run just for its state.
 func (t *Topology) awaits(o *output, source *node) bool {
 	_, generated := source.from.(synthetic)
-	return slices.ContainsFunc(t.nodes, func(last *node) bool {
-		waits := last.kind == sink && !(last.plain && generated)
+	return slices.ContainsFunc(t.all(), func(last *node) bool {
+		waits := last.standsIn || last.kind == sink && !(last.plain && generated)
 		return waits && slices.ContainsFunc(append(last.ancestors(), last), o.leadsTo)
 	})
 }

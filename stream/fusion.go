@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/bridge"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/stored/meaning"
 	"github.com/askback/askback/msgid"
@@ -41,6 +42,7 @@ type chain struct {
 	calls    map[*output][]portOf // the ports that a step's output reaches by a call
 	warnings []string
 	refusals []error
+	fields   map[string][]string // of the streams of a spout or a bolt
 
 	pointwise bool  // see planTime
 	releases  bool  // see releasesWhenIdle
@@ -88,9 +90,23 @@ func (in *channelIn) streamName() string {
 	return in.stream.name
 }
 
-// operatorsOf places the steps of a topology.
-func operatorsOf(t *Topology, rescaled map[string]int) *compiler {
-	c := &compiler{t: t, rescaled: rescaled, of: make(map[*node]*chain)}
+// subscription returns the stream as package topology names it, "op" or "op:stream".
+func (in *channelIn) subscription() string {
+	if name := in.streamName(); name != "" {
+		return in.from.name() + ":" + name
+	}
+	return in.from.name()
+}
+
+// operatorsOf places the steps of a topology. It places none if their links to spouts and bolts are in error.
+func operatorsOf(t *Topology, r bridge.Request) *compiler {
+	c := &compiler{t: t, request: r, of: make(map[*node]*chain)}
+	t.link(r.Operators)
+	c.checkLinks()
+	if len(c.problems) > 0 {
+		return c
+	}
+	c.placeRows()
 	for _, n := range t.nodes {
 		c.place(n)
 	}
@@ -128,7 +144,7 @@ func (c *compiler) parallel(n *node) int {
 }
 
 // declaredTasks returns the number that Parallel or Rescale has given a step; 0 if there is none.
-func (c *compiler) declaredTasks(n *node) int { return cmp.Or(c.rescaled[n.name], n.parallel) }
+func (c *compiler) declaredTasks(n *node) int { return cmp.Or(c.request.Rescaled[n.name], n.parallel) }
 
 // fused returns the operator that a step is fused with, nil if it begins one.
 func (c *compiler) fused(n *node, parallel int) *chain {
@@ -144,7 +160,7 @@ func (c *compiler) fused(n *node, parallel int) *chain {
 		with = o
 	}
 	switch {
-	case with == nil || with.parallel != parallel:
+	case with == nil || with.parallel != parallel || with.nodes[0].standsIn:
 		return nil
 	case with.takesSink(n):
 	case n.keeps && (with.nodes[0].kind == source && (!n.small || n.tick > 0) || with.nodes[0].hasPolicy()):
@@ -169,10 +185,8 @@ func (o *chain) remembers() bool {
 // channel joins two operators by a stream.
 func (c *compiler) channel(from, to *chain, e edge, port portOf) {
 	e.grouping = e.grouping.planned()
-	if fields, err := e.from.typ.Fields(); err != nil && !e.from.dead {
-		c.reject(port.node.name, "reads step %q through a channel, since the two are not fused, and its values cannot be encoded: %v", e.from.node.name, err)
-	} else if len(fields) == 0 && !e.from.dead {
-		c.reject(port.node.name, "reads step %q, whose values, of type %s, have no fields to encode", e.from.node.name, e.from.typ)
+	if !e.from.node.standsIn && !e.from.dead {
+		c.checkEncoding(e.from, port.node)
 	}
 	// A stream that is dealt out, or sent whole, serves all its readers; one by key those of one operator.
 	var out *channelOut
@@ -183,6 +197,9 @@ func (c *compiler) channel(from, to *chain, e edge, port portOf) {
 	}
 	if out == nil {
 		out = &channelOut{from: e.from, grouping: e.grouping, key: e.key}
+		if e.from.node.standsIn {
+			out.name = e.from.label()
+		}
 		from.streams = append(from.streams, out)
 	}
 	if !slices.Contains(out.to, to) {
@@ -198,6 +215,15 @@ func (c *compiler) channel(from, to *chain, e edge, port portOf) {
 		}
 	}
 	to.inputs = append(to.inputs, &channelIn{from: from, stream: out, readers: []portOf{port}})
+}
+
+// checkEncoding rejects a step that reads values through a channel which cannot carry them.
+func (c *compiler) checkEncoding(o *output, reader *node) {
+	if fields, err := o.typ.Fields(); err != nil {
+		c.reject(reader.name, "reads step %q through a channel, since the two are not fused, and its values cannot be encoded: %v", o.node.name, err)
+	} else if len(fields) == 0 {
+		c.reject(reader.name, "reads step %q, whose values, of type %s, have no fields to encode", o.node.name, o.typ)
+	}
 }
 
 // nameStreams gives the operator's streams their names: none to a single one, else that of the step that emits or, where a

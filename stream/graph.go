@@ -29,6 +29,8 @@ type node struct {
 	outputs []*output                 // the first is the default one; none for a sink
 	make    func(site) *operator.Part // makes its part of one task
 
+	standsIn bool // for a spout or a bolt; see rows.go
+
 	// How it is run.
 	parallel         int // 0: as its first input
 	isolated         bool
@@ -118,6 +120,8 @@ type output struct {
 	when    any // a func(T) time.Time that tells when a value happened; nil if the step does not know
 
 	key operator.NewHash // of the results of a step by key; nil: they begin with their key
+
+	readAs *operator.Type // of a spout's or a bolt's stream: the type that Read was called for
 }
 
 // An edge leads from an output to a port.
@@ -188,8 +192,8 @@ func (n *node) policy() topology.ErrorPolicy {
 // hasPolicy reports whether a failed value is tried again or given up, so that the step must begin an operator.
 func (n *node) hasPolicy() bool { return n.policy() != topology.Fail || n.retry != topology.Retry{} }
 
-// reads reports whether a step reads an output.
-func (t *Topology) reads(o *output) bool { return slices.ContainsFunc(t.nodes, o.leadsTo) }
+// reads reports whether a step or a bolt reads an output.
+func (t *Topology) reads(o *output) bool { return slices.ContainsFunc(t.all(), o.leadsTo) }
 
 // leadsTo reports whether an edge leads from the output to a step.
 func (o *output) leadsTo(n *node) bool {

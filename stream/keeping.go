@@ -10,7 +10,7 @@ func (s Stream[T]) OnDisk(d *state.Disk) Stream[T] {
 
 // OnDisk is Stream.OnDisk for all steps that declare no disk of their own.
 func (t *Topology) OnDisk(d *state.Disk) *Topology {
-	t.disk = d
+	t.builder.OnDisk(d)
 	return t
 }
 
@@ -23,7 +23,7 @@ func (s Stream[T]) Standby() Stream[T] {
 
 // Standby is Stream.Standby for all steps.
 func (t *Topology) Standby() *Topology {
-	t.standby = true
+	t.builder.Standby()
 	return t
 }
 

@@ -14,7 +14,7 @@ import (
 func (c *compiler) lower(o *chain) *operator.Operator {
 	o.releases = c.releasesWhenIdle(o.nodes[0])
 	op := &operator.Operator{Meaning: sync.OnceValue(o.meaning), Retimed: c.retimed(o), Routes: c.routes(o), Pointwise: o.pointwise, EndsEarly: c.endsEarly(o)}
-	op.Traced.Store(c.t.restart.Attempts == 1)
+	op.Traced.Store(c.request.Attempts == 1)
 	if o.nodes[0].closeIdle {
 		op.Trust = trustOf(o.nodes[0])
 	}
@@ -128,7 +128,9 @@ func (o *chain) meaning() *meaning.Operator {
 		}
 	}
 	for _, in := range o.inputs {
-		m.Inputs = append(m.Inputs, in.shown)
+		shown := in.shown
+		shown.NewAim = in.aimOfRows()
+		m.Inputs = append(m.Inputs, shown)
 	}
 	for _, s := range o.streams {
 		if form, err := codec.For(s.from.typ.Type); err == nil { // else Build fails

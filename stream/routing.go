@@ -49,7 +49,11 @@ func (c *compiler) checkInOrder(n *node) {
 // route decides how values cross each edge between operators.
 func (c *compiler) route() {
 	c.heritage, c.followed = map[*output]heritage{}, map[*node]bool{}
-	for _, n := range c.t.nodes {
+	for _, n := range inOrder(c.t.all()) {
+		if n.standsIn {
+			c.passThrough(n)
+			continue
+		}
 		in := heritage{keyless: n.kind == source}
 		for e := range n.edges {
 			in = in.and(c.cross(e, n))
@@ -64,6 +68,20 @@ func (c *compiler) route() {
 	}
 	for _, o := range c.chains {
 		c.planTime(o)
+	}
+}
+
+// passThrough gives the streams of a spout or a bolt their heritage. Its tuples have no key that a step knows, only the
+// order of their task. A bolt declares its groupings, so one that ends order counts as Rebalance does.
+func (c *compiler) passThrough(n *node) {
+	h := heritage{keyless: true}
+	for e := range n.edges {
+		if e.grouping != rebalance {
+			h.ended = cmp.Or(h.ended, c.heritage[e.from].ended)
+		}
+	}
+	for _, o := range n.outputs {
+		c.heritage[o] = h
 	}
 }
 
@@ -83,7 +101,7 @@ func (c *compiler) cross(e edge, n *node) heritage {
 	case in == nil: // a call
 	case e.grouping == keyed:
 		h = heritage{keyed: true, ended: h.ended}
-		if e.from.dead { // the task emits them, and knows no key
+		if e.from.dead || e.from.node.standsIn { // the task emits them, and knows no key
 			in.route = operator.Route{Key: e.key.OfValues, Forward: true, Always: true}
 		}
 	case e.grouping == rebalance:

@@ -103,6 +103,10 @@ func producer(t *Topology, from []edge, method string) *node {
 	case len(from) != 1:
 		t.reject("", "%s on the merge of several streams: call it on the step that reads them", method)
 		return nil
+	case from[0].from.node.standsIn:
+		t.reject("", "%s on the stream of Read: call it on the spout or bolt %q, or on the step that reads the stream",
+			method, from[0].from.node.name)
+		return nil
 	case from[0].from.tag != nil || from[0].from.dead || from[0].from.records:
 		t.reject(from[0].from.node.name, "%s on a side output: call it on the step's own stream", method)
 		return nil

@@ -169,7 +169,8 @@ func (s *sequencer) take(other *sequencer) {
 	s.ports, s.outputs = append(s.ports, other.ports...), append(s.outputs, other.outputs...)
 	s.feeds, s.bases = append(s.feeds, other.feeds...), append(s.bases, other.bases...)
 	s.tick, s.state.Rows, other.merged = min(s.tick, other.tick), s.state.Rows+" "+other.state.Rows, s
-	s.t.nodes = inOrder(slices.DeleteFunc(slices.Clone(s.t.nodes), func(n *node) bool { return n == other.node }))
+	ordered := inOrder(slices.DeleteFunc(slices.Clone(s.t.nodes), func(n *node) bool { return n == other.node }))
+	s.t.nodes = slices.DeleteFunc(ordered, func(n *node) bool { return n.standsIn })
 }
 
 // inOrder returns some steps and all before them, each after those that it reads.

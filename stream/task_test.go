@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/bridge"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/testkit/must"
 )
@@ -21,7 +22,7 @@ type stepTask struct {
 // lowered returns the operator that begins with a step.
 func lowered(t testing.TB, top *Topology, step string) *operator.Operator {
 	t.Helper()
-	c := operatorsOf(top, nil)
+	c := operatorsOf(top, bridge.Request{})
 	for _, n := range top.nodes {
 		c.connect(n)
 	}

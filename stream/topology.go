@@ -2,40 +2,40 @@ package stream
 
 import (
 	"fmt"
+	"sync"
 	"time"
 
-	"github.com/askback/askback/internal/codec"
-	"github.com/askback/askback/state"
+	"github.com/askback/askback/internal/bridge"
 	"github.com/askback/askback/topology"
 )
 
 // A Topology collects steps. Its steps are declared by functions of this package, which never fail: askback.Run, and every
 // other caller that builds the topology, reports all errors at once. One goroutine declares a topology.
 type Topology struct {
-	name      string
-	nodes     []*node
-	problems  []error
-	restart   topology.RestartPolicy
-	disk      *state.Disk
-	standby   bool
-	maxDrift  time.Duration
-	maxLinger time.Duration
+	name     string
+	builder  *topology.Builder // has the settings of the whole topology, and its spouts and bolts
+	nodes    []*node
+	problems []error
 
 	conversions []conversion
+
+	// The spouts and bolts; see rows.go.
+	operators func() []bridge.Operator
+	standIns  map[string]*node // also of those that Read has named, and that are not declared yet
+	rows      []*node          // the stand-ins of the declared ones
+
+	compiling sync.Mutex // several goroutines may build at once
 }
 
 // New begins a topology. A name here, as every name in a topology, is 1 to 64 of A-Z a-z 0-9 _ -.
-func New(name string) *Topology {
-	codec.ReopenLocations()
-	return &Topology{name: name}
-}
+func New(name string) *Topology { return Of(topology.New(name)) }
 
 // Name returns the name of the topology.
 func (t *Topology) Name() string { return t.name }
 
 // Restart sets the restart policy of all steps that declare none of their own.
 func (t *Topology) Restart(p topology.RestartPolicy) *Topology {
-	t.restart = p
+	t.builder.Restart(p)
 	return t
 }
 
@@ -47,7 +47,7 @@ func (t *Topology) MaxLinger(d time.Duration) *Topology {
 		t.reject("", "MaxLinger(%v): take at least 1ms", d)
 		return t
 	}
-	t.maxLinger = d
+	t.builder.MaxLinger(d)
 	return t
 }
 
@@ -56,19 +56,15 @@ func (t *Topology) MaxLinger(d time.Duration) *Topology {
 func (t *Topology) MaxDrift(d time.Duration) *Topology {
 	if d < time.Millisecond {
 		t.reject("", "MaxDrift(%v): take at least 1ms", d)
+		return t
 	}
-	t.maxDrift = d
+	t.builder.MaxDrift(d)
 	return t
 }
 
-// Builder returns the topology as operators: consecutive steps that can be fused are one operator. It implements
-// topology.Topology.
-func (t *Topology) Builder() *topology.Builder {
-	declared := *t // steps that are declared later are not part of this builder
-	b := compile(t, nil)
-	b.OnRescale(func(parallel map[string]int) *topology.Builder { return compile(&declared, parallel) })
-	return b
-}
+// Builder returns the builder of the same topology, to which spouts and bolts may be added; see Of. Each call returns
+// the same one. Its Build makes one operator of consecutive steps that can be fused. It implements topology.Topology.
+func (t *Topology) Builder() *topology.Builder { return t.builder }
 
 // An Error reports a step that cannot be part of its topology.
 type Error struct {
@@ -93,8 +89,10 @@ func (t *Topology) reject(step, format string, args ...any) {
 // Operators returns the steps of each operator that the topology is compiled to: steps that are fused are together. The first
 // one names the operator, and so its tasks: the first task of [a b] is a.0. The order is that of declaration.
 func (t *Topology) Operators() [][]string {
+	t.compiling.Lock()
+	defer t.compiling.Unlock()
 	var all [][]string
-	for _, o := range operatorsOf(t, nil).chains {
+	for _, o := range operatorsOf(t, bridge.Request{Operators: t.operators()}).chains {
 		all = append(all, namesOf(o.nodes))
 	}
 	return all

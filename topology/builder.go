@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/bridge"
 	"github.com/askback/askback/spout"
 )
 
@@ -15,7 +16,8 @@ type Builder struct {
 	problems  []error // reported by Build, beside the errors that it finds itself
 	nodes     []*Node
 	override  map[string]int // tasks of operators, in place of the declared numbers
-	steps     *steps         // nil: each operator is one step
+	rescaled  map[string]int // tasks of steps and operators, likewise; only with typed steps
+	bridge    *bridge.Bridge[*Builder]
 	restart   RestartPolicy
 	keeping   keeping
 	maxDrift  time.Duration
@@ -29,7 +31,7 @@ func New(name string) *Builder { return &Builder{name: name} }
 // such as stream.Topology.
 type Topology interface {
 	Name() string
-	// Builder returns the declared operators. Each call may return a new one; its Build reports the errors.
+	// Builder returns the declared operators. Its Build reports the errors.
 	Builder() *Builder
 }
 
@@ -89,7 +91,7 @@ func (b *Builder) add(n *Node) *Node {
 // one value, the last call counts; where it adds a stream or an input, each call adds one.
 //
 // A from names the stream to read: "op" is op's default stream, "op:name" a named one. The operator may be
-// declared later. A bolt may read several streams, but the same stream only once.
+// declared later, and may be a typed step; see stream.Of. A bolt may read several streams, but the same stream only once.
 type Node struct {
 	op      Operator // with the settings that a plan takes as they are
 	isSpout bool
@@ -113,6 +115,7 @@ type (
 	}
 	input struct {
 		from     string
+		step     string // see Edge.Step
 		grouping Grouping
 		fields   []string
 		name     string

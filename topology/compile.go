@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/bridge"
 	"github.com/askback/askback/internal/stored/meaning"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/msgid"
@@ -31,6 +33,7 @@ func (b *Builder) Build() (*Plan, error) { return b.BuildWith(nil, bolt.Strategy
 // BuildWith is Build for a recovery strategy, with the extension that the strategy adds to the plan; nil adds none. A bolt
 // that cannot hold its guarantee under the strategy (bolt.Verifier) is an error.
 func (b *Builder) BuildWith(x *Extension, s bolt.Strategy) (*Plan, error) {
+	b = b.withSteps()
 	c := compiler{restart: b.restart, keeping: b.keeping, plan: &Plan{Name: b.name, Strategy: s, MaxDrift: b.maxDrift, MaxLinger: b.maxLinger}, byName: make(map[string]*Operator), errs: slices.Clone(b.problems)}
 	c.topology(b)
 	for _, n := range b.nodes {
@@ -168,6 +171,9 @@ func (c *compiler) compose(at Error, made any) {
 	o := c.plan.Operators[len(c.plan.Operators)-1]
 	if typed, ok := made.(meaning.Describer); ok {
 		o.typed = typed.Meaning()
+	}
+	if sink, ok := made.(bridge.KeyedSink); ok {
+		o.keys = sink.TupleKeys()
 	}
 	of, ok := made.(bolt.Composition)
 	if !ok {
@@ -379,7 +385,7 @@ func (c *compiler) inputs(o *Operator, n *Node) {
 		return // each would only repeat that a spout reads none
 	}
 	for _, in := range n.inputs {
-		at := Error{Operator: o.Name, Stream: in.from}
+		at := Error{Operator: o.Name, Stream: cmp.Or(in.step, in.from)}
 		s := c.find(at, in.from)
 		if s == nil {
 			continue
@@ -389,7 +395,7 @@ func (c *compiler) inputs(o *Operator, n *Node) {
 			continue
 		}
 		e := &Edge{
-			From: s.Operator, Stream: s, To: o, Input: len(o.Inputs),
+			From: s.Operator, Stream: s, To: o, Input: len(o.Inputs), Step: in.step,
 			Grouping: in.grouping, Fields: c.key(at, in, s), Name: in.name, Pick: in.pick, PickMany: in.pickMany,
 		}
 		if in.grouping == Custom || in.grouping == Multicast {

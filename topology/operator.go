@@ -4,11 +4,11 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/bridge"
 	"github.com/askback/askback/internal/stored/meaning"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/state"
-	"github.com/askback/askback/tuple"
 )
 
 // MaxParallel is the greatest number of tasks of one operator.
@@ -51,9 +51,8 @@ type Operator struct {
 
 	Tasks []*Task // by index of their alias
 
-	emitted []tuple.Stream // Streams, as a cursor knows them
-
 	typed *meaning.Operator // of an operator of package stream; it is hashed in place of Semantics, Tick and the fields
+	keys  bridge.NewKey     // of a bolt that writes by key
 }
 
 // TimedUnder reports whether the logs of the operator's tasks have a place for timers, under the rules r (see bolt.Task.Rules). It is for

@@ -115,8 +115,8 @@ func (p *Plan) Channel(number uint32) *Channel {
 // number makes and numbers the tasks and channels of resolved operators.
 func (p *Plan) number() {
 	for _, o := range p.Operators {
-		for _, s := range o.Streams {
-			o.emitted = append(o.emitted, tuple.Stream{Name: s.Name, Fields: s.Fields})
+		for _, e := range o.Inputs {
+			e.streams = e.From.streamsFor(o)
 		}
 		for i := range o.Parallel {
 			t := &Task{Number: len(p.Tasks), Alias: msgid.Alias{Operator: o.Name, Index: i}, Operator: o}
@@ -148,6 +148,20 @@ func (p *Plan) number() {
 	}
 }
 
+// streamsFor returns the operator's streams, with the steps under whose names a reader has subscribed to them.
+func (o *Operator) streamsFor(reader *Operator) (all []tuple.Stream) {
+	for _, s := range o.Streams {
+		known := tuple.Stream{Name: s.Name, Fields: s.Fields}
+		for _, e := range s.Edges {
+			if e.To == reader {
+				known.Step = e.Step
+			}
+		}
+		all = append(all, known)
+	}
+	return all
+}
+
 // chooseCarriers sets the Carrier of each input.
 func (t *Task) chooseCarriers() {
 	shares := len(t.Operator.Inputs) > 1 && t.Operator.keepsOrder()
@@ -174,7 +188,7 @@ func (o *Operator) keepsOrder() bool {
 
 // Origin returns where the items of a frame come from, given the number of its first one.
 func (c *Channel) Origin(first msgid.Seq) tuple.Origin {
-	return tuple.Origin{Channel: &c.ID, First: first, Fields: c.Edge.Stream.Fields, Streams: c.Edge.From.emitted}
+	return tuple.Origin{Channel: &c.ID, First: first, Fields: c.Edge.Stream.Fields, Streams: c.Edge.streams}
 }
 
 // EdgeOf returns the subscription by which a tuple of the channel has come.

@@ -42,11 +42,3 @@ func TestKeepingRejected(t *testing.T) {
 		}
 	}
 }
-
-func TestRescaleKeepsStandbys(t *testing.T) {
-	b := relays("t")
-	b.OnRescale(func(map[string]int) *Builder { return relays("t") })
-	if !b.Standby().Rescale(map[string]int{"step": 2}).keeping.standby {
-		t.Error("the rescaled topology has no standbys")
-	}
-}

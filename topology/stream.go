@@ -37,6 +37,11 @@ type Edge struct {
 	Name     string        // for Custom and Multicast: names the function in the plan's version
 	Pick     PickFunc      // for Custom
 	PickMany MulticastFunc // for Multicast
+
+	// Step is the typed step that a bolt has subscribed to, as "step" or "step:output". It is "" on other edges.
+	Step string
+
+	streams []tuple.Stream // of From, as To knows them
 }
 
 // Targets returns how many tasks of To can be sent to: the first only for Global, else all of them.
@@ -47,9 +52,14 @@ func (e *Edge) Targets() int {
 	return e.To.Parallel
 }
 
-// Routing returns in words how package stream picks the targets of a Shuffle edge, so that values keep their order:
+// Routing returns in words how the targets of a Shuffle edge are picked, so that values keep their order:
 // "forward", "by last key" or "by sink key". It is "" where the grouping picks them.
-func (e *Edge) Routing() string { return e.typed().Routing }
+func (e *Edge) Routing() string {
+	if e.bySinkKey() {
+		return meaning.BySinkKey
+	}
+	return e.typed().Routing
+}
 
 // EndsOrder reports whether values of package stream are dealt out in turn, so that those of one key or partition may
 // overtake each other.

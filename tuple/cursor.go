@@ -59,6 +59,7 @@ type Origin struct {
 type Stream struct {
 	Name   string
 	Fields *Fields
+	Step   string // the typed step by which a bolt has subscribed to it, as "step" or "step:output"; else ""
 }
 
 // Reset goes to the front of a payload.
@@ -220,6 +221,16 @@ func (c *Cursor) stream() string {
 	for _, s := range c.origin.Streams {
 		if s.Fields == c.origin.Fields {
 			return s.Name
+		}
+	}
+	return ""
+}
+
+// step returns the Step of the current tuple's stream.
+func (c *Cursor) step() string {
+	for i := range c.origin.Streams {
+		if s := &c.origin.Streams[i]; s.Fields == c.origin.Fields {
+			return s.Step
 		}
 	}
 	return ""

@@ -3,6 +3,7 @@ package tuple
 import (
 	"fmt"
 	"math"
+	"strings"
 	"time"
 
 	"github.com/askback/askback/internal/codec/lane"
@@ -61,16 +62,27 @@ func (t Tuple) ID() msgid.ID {
 	return id
 }
 
-// Source returns the task that emitted the tuple.
+// Source returns the task that emitted the tuple. For a bolt that reads a typed step it has the name of that step.
 func (t Tuple) Source() msgid.Alias {
-	if ch := t.c.origin.Channel; ch != nil {
-		return ch.Source
+	ch := t.c.origin.Channel
+	if ch == nil {
+		return msgid.Alias{}
 	}
-	return msgid.Alias{}
+	source := ch.Source
+	if step := t.c.step(); step != "" {
+		source.Operator, _, _ = strings.Cut(step, ":")
+	}
+	return source
 }
 
 // Stream returns the stream that the tuple was emitted on; "" is the default stream.
-func (t Tuple) Stream() string { return t.c.stream() }
+func (t Tuple) Stream() string {
+	if step := t.c.step(); step != "" {
+		_, output, _ := strings.Cut(step, ":")
+		return output
+	}
+	return t.c.stream()
+}
 
 // Fields returns the names of the fields, nil if they are not known.
 func (t Tuple) Fields() *Fields { return t.c.origin.Fields }

@@ -17,6 +17,9 @@ import (
 //
 //	b.Bolt("out", jetstream.Bolt(jetstream.SinkConfig{Conn: nc, Stream: "WORDS", Subject: "words.counted"}, jetstream.Field("word"))).Shuffle("count")
 //
+// With several tasks behind Shuffle, each subject goes to one of them. The tasks that send to the sink then call the
+// function too, so it must change nothing.
+//
 // Make a new one for each run.
 func Bolt(c SinkConfig, message func(t tuple.Tuple) Message) func() bolt.Bolt {
 	run := newRun()

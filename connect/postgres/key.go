@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"database/sql/driver"
 	"encoding"
 	"reflect"
@@ -9,7 +10,10 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/askback/askback/internal/bridge"
+	"github.com/askback/askback/internal/codec/wire"
 	"github.com/askback/askback/internal/connector/sink"
+	"github.com/askback/askback/tuple"
 )
 
 // NewKey implements stream.KeyedSink for an upsert.
@@ -33,6 +37,46 @@ func (s typedSink[T]) NewKey() func(dst []byte, v T) []byte {
 		}
 		return dst
 	})
+}
+
+// TupleKeys implements bridge.KeyedSink for an upsert of Bolt. Its keys leave out what those of NewKey do.
+func (s *core) TupleKeys() bridge.NewKey {
+	c := s.Config
+	if len(c.Key) == 0 || c.normalize() != nil { // Verify reports that
+		return nil
+	}
+	return func(fields *tuple.Fields) func([]byte, tuple.Tuple) []byte {
+		var at []int
+		for _, name := range c.Key {
+			col := c.Columns[c.column(name)]
+			at = append(at, fields.Index(cmp.Or(col.Field, col.Name)))
+		}
+		return func(dst []byte, t tuple.Tuple) []byte {
+			for _, i := range at {
+				dst = append(appendEncodedKey(dst, t.Raw(i)), ',')
+			}
+			return dst
+		}
+	}
+}
+
+// appendEncodedKey is appendKey for a field of a tuple. It is nil if the tuple lacks it, which the sink's task reports.
+func appendEncodedKey(dst, field []byte) []byte {
+	if field == nil {
+		return dst
+	}
+	if text, ok := wire.Content(field); ok {
+		return appendFolded(dst, text)
+	}
+	var short [24]byte
+	switch n, negative, ok := wire.Integer(field); {
+	case !ok:
+		return dst
+	case negative:
+		return appendFolded(dst, strconv.AppendInt(short[:0], int64(n), 10))
+	default:
+		return appendFolded(dst, strconv.AppendUint(short[:0], n, 10))
+	}
 }
 
 // appendKey appends a field of a key. It leaves out times, durations and floats, which a column may

@@ -79,8 +79,9 @@ func ByValue[T any](p Push) func(T) {
 // A Type is a type of values to the code that is not compiled for it.
 type Type struct {
 	reflect.Type
-	Set  func(to, from Ref) // copies a value
-	dead *Type              // of dead letters: the type of the value in one
+	Set    func(to, from Ref) // copies a value
+	dead   *Type              // of dead letters: the type of the value in one
+	ofRows bool               // see OfRows
 }
 
 var types sync.Map // by reflect.Type

@@ -45,6 +45,10 @@ func (t *Type) reader(f *tuple.Fields, x *Instance, toExact bool) (*codec.FormRe
 	if err != nil {
 		return nil, err
 	}
+	f, err = t.respelled(f)
+	if err != nil {
+		return nil, err
+	}
 	r, err := c.Bind(f)
 	if err == nil {
 		r.Use(&codec.Strings{Blocks: x.task != nil && !(*keyed.Store)(x.task.State()).HoldsText()})

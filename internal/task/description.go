@@ -119,6 +119,9 @@ func meaningOf(op *topology.Operator) (m savepoint.Meaning) {
 			continue
 		}
 		in := savepoint.Input{From: strings.TrimSuffix(e.From.Name+":"+e.Stream.Name, ":"), Grouping: groupings[e.Grouping] + e.Name}
+		if e.Step != "" { // its operator depends on the numbers of tasks
+			in.From = e.Step
+		}
 		if len(e.Fields) > 0 {
 			in.Fields, in.By = e.Stream.Fields.Names(), e.Fields
 		}

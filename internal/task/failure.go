@@ -177,7 +177,8 @@ func (c *consumer) giveUp(t tuple.Tuple, reason string, err error) {
 	}
 	c.logGivenUp(zap.Stringer("id", id), err)
 	if c.cfg.OnLost != nil {
-		c.cfg.OnLost(GivenUp{ID: id, Stream: t.Stream(), Policy: policy, Err: err, Tuple: slices.Clone(t.Encoded())})
+		stream := c.cfg.Task.In[c.work.Input].EdgeOf(t).Stream.Name
+		c.cfg.OnLost(GivenUp{ID: id, Stream: stream, Policy: policy, Err: err, Tuple: slices.Clone(t.Encoded())})
 	}
 }
 

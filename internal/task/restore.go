@@ -192,6 +192,7 @@ func (c *Core) makeOperator(ctx *taskContext) error {
 	} else if op.Tick > 0 && op.TimedUnder(int(c.cfg.Rules)) {
 		c.timer.tickEvery = max(1, recovery.Tick(op.Tick.Milliseconds()))
 	}
+	c.aimAtReaders(ctx)
 	c.findShared()
 	if err := c.prepareOperator(ctx); err != nil {
 		return err

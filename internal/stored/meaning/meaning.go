@@ -53,7 +53,11 @@ func (d *Display) Add(connector any) {
 type Input struct {
 	Routing   string // one of those below; "": by the grouping
 	EndsOrder bool
+	NewAim    NewAim // nil unless a spout or a bolt sends, and must route as a step would
 }
+
+// A NewAim makes the result of topology.Edge.Aim for the sending task of an index.
+type NewAim func(sender, targets int) func(encoded []byte) (hash uint64, sample int64)
 
 // The routings.
 const (

@@ -2,6 +2,7 @@ package inflight
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/savepoint"
@@ -24,9 +25,10 @@ type Link struct {
 type Graph struct {
 	links     []*Link
 	steps     map[*topology.Operator][]string
-	tasks     map[string]int // by step
-	assigners []string       // the steps that assign event time
-	mirroring []string       // the steps that tell a mirror its rows
+	rows      []*topology.Operator // the spouts and bolts
+	tasks     map[string]int       // by step
+	assigners []string             // the steps that assign event time
+	mirroring []string             // the steps that tell a mirror its rows
 
 	passing map[string]*operator.Step // the steps that change no value, by name
 }
@@ -47,6 +49,9 @@ func (g *Graph) Add(op *topology.Operator, outline []savepoint.Declared, typed *
 		}
 	}
 	g.steps[op] = steps
+	if typed == nil {
+		g.rows = append(g.rows, op)
+	}
 	for i, step := range steps {
 		if g.tasks[step] = op.Parallel; typed == nil && i > 0 {
 			g.links = append(g.links, &Link{Link: savepoint.Link{From: steps[i-1], To: step, Ports: []int{0}, Of: 1}, Sender: op})
@@ -54,6 +59,9 @@ func (g *Graph) Add(op *topology.Operator, outline []savepoint.Declared, typed *
 	}
 	for _, e := range op.Inputs {
 		l := &Link{Link: savepoint.Link{From: e.From.Name, Output: e.Stream.Name, To: steps[0], Ports: []int{e.Input}, Of: len(op.Inputs)}, Sender: e.From, Edge: e}
+		if e.Step != "" {
+			l.From, l.Output, _ = strings.Cut(e.Step, ":")
+		}
 		if typed != nil {
 			l.Link, l.Typed = typed.LinkOf(e.From.Name, e.Stream.Name), true
 		}
@@ -69,7 +77,7 @@ func (g *Graph) Add(op *topology.Operator, outline []savepoint.Declared, typed *
 		}
 	}
 	for _, l := range g.links { // the rows of a chain are those of its last bolt
-		if sender := g.steps[l.Sender]; !l.Typed && l.Edge != nil && sender != nil {
+		if sender := g.steps[l.Sender]; l.Edge != nil && sender != nil && slices.Contains(g.rows, l.Sender) {
 			l.From = sender[len(sender)-1]
 		}
 	}

@@ -15,7 +15,7 @@ var layers = []struct{ name, prefixes string }{
 	{"data", "internal/codec internal/row internal/eventtime internal/keyed internal/savepoint tuple state"},
 	{"contract", `internal/operator/contract internal/connector/gather internal/connector/source/reading
 		internal/connector/source/position internal/connector/source/ending internal/task/guard
-		internal/status/facts internal/status/refusals bolt spout`},
+		internal/status/facts internal/status/refusals internal/bridge bolt spout`},
 	{"operator", "internal/operator topology stream table"},
 	{"connector", "internal/connector internal/savepoint/s3store connect format"},
 	{"runtime", `internal/transport internal/checkpoint internal/recovery internal/task internal/executor

@@ -1,0 +1,40 @@
+package topology
+
+import (
+	"github.com/askback/askback/internal/codec/lane"
+	"github.com/askback/askback/internal/stored/rules"
+	"github.com/askback/askback/msgid"
+)
+
+// Aim returns the function by which the reader of the edge routes the tuples of one sending task, under the rules r
+// (see bolt.Task.Rules). It is for the runtime, and nil unless the reader is a typed step behind a spout or a bolt, or
+// a bolt that writes by key.
+//
+// The function takes an encoded tuple. It returns the hash that picks the target, or 0 to let the grouping pick, and
+// an event time of which the other targets are to hear, or 0.
+func (e *Edge) Aim(sender msgid.Alias, r int) func(encoded []byte) (hash uint64, sample int64) {
+	if newAim := e.typed().NewAim; newAim != nil {
+		return newAim(sender.Index, e.To.Parallel)
+	}
+	if !e.bySinkKey() || !rules.Rules(r).RoutesTuplesBySinkKey() {
+		return nil
+	}
+	var keyless lane.Key // as for a typed sink, such tuples keep their order if no task is left without work
+	if e.To.Parallel <= e.From.Parallel {
+		keyless = lane.TaskKey(sender.Index, e.From.Parallel)
+	}
+	hash := e.To.keys.Hasher(msgid.Channel{Source: sender, Stream: e.Stream.Name}, e.Stream.Fields)
+	return func(encoded []byte) (uint64, int64) {
+		if key := hash(encoded); key != 0 {
+			return uint64(key), 0
+		}
+		return uint64(keyless), 0
+	}
+}
+
+// bySinkKey reports whether the reader is a bolt that writes by key, and the grouping would send one key to several of
+// its tasks.
+func (e *Edge) bySinkKey() bool {
+	spreads := e.Grouping == Shuffle || e.Grouping == LocalOrShuffle || e.Grouping == PartialKey
+	return spreads && e.To.keys != nil && e.To.Parallel > 1
+}
