@@ -11,6 +11,7 @@ import (
 // Between a source and AssignTime each task goes by the tasks that send to it, as if the steps were fused. It is
 // idle when they are, and its event time ends with them. That does not help a task whose keys are silent, nor is it
 // one watermark for all partitions of an isolated source. There each task gets samples of the times of all values.
+// Behind a bolt it gets none: the values of a task that falls behind the others would be late.
 func (c *compiler) planTime(o *chain) {
 	steered := func(in *channelIn) bool { return in.route.Forward && in.route.Key == nil || in.route.LastKey }
 	if !c.retimed(o) || !slices.ContainsFunc(o.inputs, steered) {
@@ -26,6 +27,7 @@ func (c *compiler) planTime(o *chain) {
 	pooled := slices.ContainsFunc(before, func(n *node) bool { return n.partitioned() && n.isolated })
 	switch i := slices.IndexFunc(o.nodes, func(n *node) bool { return n.assigns }); {
 	case i < 0 || !regrouped && !pooled:
+	case slices.ContainsFunc(o.inputs, (*channelIn).ofRows):
 	case i == 0:
 		for _, in := range o.inputs {
 			if steered(in) {

@@ -70,7 +70,8 @@ func (t *Topology) link(operators []bridge.Operator) {
 }
 
 var groupingOfRows = [...]grouping{
-	bridge.InTurn: rebalance, bridge.ByContent: keyed, bridge.ByEmitter: keyed, bridge.ToAll: broadcast, bridge.ToFirst: global,
+	bridge.InTurn: rebalance, bridge.ByContent: keyed, bridge.ByEmitter: keyed,
+	bridge.ToAll: broadcast, bridge.ToFirst: global,
 }
 
 // all returns the steps, and then the stand-ins.
@@ -228,7 +229,7 @@ func (c *compiler) connectRows() {
 func (c *compiler) checkRowsRead(o *chain) {
 	for i, in := range o.inputs {
 		same := func(other *channelIn) bool { return other.from == in.from && other.stream.name == in.stream.name }
-		if in.from.nodes[0].standsIn && slices.ContainsFunc(o.inputs[:i], same) {
+		if in.ofRows() && slices.ContainsFunc(o.inputs[:i], same) {
 			c.reject(o.name(), "reads a stream of %q twice, by other keys or as other types: put a Map behind one Read",
 				in.from.name())
 		}
@@ -249,9 +250,12 @@ func (c *compiler) checkTimeOfRows(n *node) {
 	}
 }
 
+// ofRows reports whether a spout or a bolt sends the input.
+func (in *channelIn) ofRows() bool { return in.from.nodes[0].standsIn }
+
 // aimOfRows returns how a spout or a bolt routes its tuples to the input; nil if the grouping does, or a step sends.
 func (in *channelIn) aimOfRows() meaning.NewAim {
-	if !in.from.nodes[0].standsIn || in.route.Key == nil && !in.route.Forward {
+	if !in.ofRows() || in.route.Key == nil && !in.route.Forward {
 		return nil
 	}
 	return in.route.OfRows(in.stream.from.typ, in.from.fields[in.stream.name], in.from.parallel)
@@ -262,7 +266,7 @@ func (c *compiler) streamsForBolts() map[bridge.Subscription]string {
 	streams := map[bridge.Subscription]string{}
 	for _, n := range c.t.rows {
 		for _, in := range c.of[n].inputs {
-			if in.from.nodes[0].standsIn {
+			if in.ofRows() {
 				continue
 			}
 			for _, r := range in.readers {

@@ -1,6 +1,8 @@
 package topology
 
 import (
+	"cmp"
+
 	"github.com/askback/askback/internal/codec/lane"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/msgid"
@@ -10,9 +12,8 @@ import (
 // (see bolt.Task.Rules). It is for the runtime, and nil unless the reader is a typed step behind a spout or a bolt, or
 // a bolt that writes by key.
 //
-// The function takes an encoded tuple. It returns the hash that picks the target, or 0 to let the grouping pick, and
-// an event time of which the other targets are to hear, or 0.
-func (e *Edge) Aim(sender msgid.Alias, r int) func(encoded []byte) (hash uint64, sample int64) {
+// The function takes an encoded tuple. It returns the hash that picks the target, or 0 to let the grouping pick.
+func (e *Edge) Aim(sender msgid.Alias, r int) func(encoded []byte) (hash uint64) {
 	if newAim := e.typed().NewAim; newAim != nil {
 		return newAim(sender.Index, e.To.Parallel)
 	}
@@ -24,12 +25,7 @@ func (e *Edge) Aim(sender msgid.Alias, r int) func(encoded []byte) (hash uint64,
 		keyless = lane.TaskKey(sender.Index, e.From.Parallel)
 	}
 	hash := e.To.keys.Hasher(msgid.Channel{Source: sender, Stream: e.Stream.Name}, e.Stream.Fields)
-	return func(encoded []byte) (uint64, int64) {
-		if key := hash(encoded); key != 0 {
-			return uint64(key), 0
-		}
-		return uint64(keyless), 0
-	}
+	return func(encoded []byte) uint64 { return uint64(cmp.Or(hash(encoded), keyless)) }
 }
 
 // bySinkKey reports whether the reader is a bolt that writes by key, and the grouping would send one key to several of

@@ -36,6 +36,9 @@
 // bolt of each operator and closes it, to check that it implements the interfaces that its declaration needs, such as
 // bolt.Ticker.
 //
+// A bolt may also subscribe to a typed step, such as a source of package connect, a window or a join; see stream.Of and
+// stream.Read. A sink that writes by key, such as postgres.Bolt, gets each key in one task, also behind Shuffle.
+//
 // # The version
 //
 // A plan numbers its tasks and channels in the order of declaration, and messages carry these numbers together with the

@@ -58,19 +58,16 @@ func (t *Type) respelled(f *tuple.Fields) (*tuple.Fields, error) {
 // OfRows returns the route for a spout or a bolt with so many tasks, whose tuples have these fields. Such a sender has
 // no values, so its task decodes each tuple as a t if the route looks into it.
 func (r Route) OfRows(t *Type, fields []string, senders int) meaning.NewAim {
-	return func(sender, targets int) func([]byte) (uint64, int64) {
+	return func(sender, targets int) func([]byte) uint64 {
 		own := lane.TaskKey(sender, senders)
-		if targets == 1 || r.Key == nil && r.Samples == nil {
-			return func([]byte) (uint64, int64) { return uint64(own), 0 }
+		if targets == 1 || r.Key == nil {
+			return func([]byte) uint64 { return uint64(own) }
 		}
-		s := &steering{route: &r, x: &Instance{taskKey: own}}
-		if r.Key != nil {
-			s.key = r.Key()
-		}
+		s := &steering{route: &r, x: &Instance{taskKey: own}, key: r.Key()}
 		decode := t.decoder(fields)
-		return func(encoded []byte) (uint64, int64) {
+		return func(encoded []byte) uint64 {
 			s.aim(decode(encoded), 0)
-			return uint64(s.Key), s.Sample
+			return uint64(s.Key)
 		}
 	}
 }

@@ -15,10 +15,7 @@ func (l *loop) aimAtReaders(task contract.Task) {
 				continue
 			}
 			by := new(lane.Steering)
-			by.Before = func(encoded []byte) {
-				hash, sample := aim(encoded)
-				by.Key, by.Sample = lane.Key(hash), sample
-			}
+			by.Before = func(encoded []byte) { by.Key = lane.Key(aim(encoded)) }
 			task.Steer(s.Name, e.To.Name, by)
 		}
 	}

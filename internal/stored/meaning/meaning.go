@@ -57,7 +57,7 @@ type Input struct {
 }
 
 // A NewAim makes the result of topology.Edge.Aim for the sending task of an index.
-type NewAim func(sender, targets int) func(encoded []byte) (hash uint64, sample int64)
+type NewAim func(sender, targets int) func(encoded []byte) (hash uint64)
 
 // The routings.
 const (
