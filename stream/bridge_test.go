@@ -298,6 +298,13 @@ func TestBridgeErrors(t *testing.T) {
 			window(stream.Read[reading](top, "x"))
 			b.Bolt("x", relay).Shuffle("in").Fields("sensor_id", "second")
 		},
+		"CloseIdle: event time does not reach the step": func(b *topology.Builder, top *stream.Topology) {
+			stream.AssignTime(stream.Map(numbers(top), "map", nthReading), "time", reading.time, 0)
+			b.Bolt("x", relay).Shuffle("time").All("in").Fields("sensor_id", "second")
+			take := func(*struct{}, *stream.Context, reading, func(int)) error { return nil }
+			read := stream.KeyBy(stream.Read[reading](top, "x"), reading.sensor)
+			stream.Process("process", func() *struct{} { return new(struct{}) }, stream.OnKeyed(read, take)).CloseIdle()
+		},
 		`source "numbers" never ends`: func(b *topology.Builder, top *stream.Topology) {
 			numbers(top)
 			b.Bolt("x", relay).Shuffle("numbers").Fields("n")

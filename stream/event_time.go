@@ -75,9 +75,7 @@ func untimed(p port) string {
 // an untimed input for untimed, and fused the step. Its plans stay, unless a window, a join or expiry goes by the time of such values,
 // which it refused.
 func (c *compiler) retimes(n *node) bool {
-	mixed := func(p port) bool {
-		return sourceWithout(p, func(n *node) bool { return n.assigns }, (*node).clockedWindows) != ""
-	}
+	mixed := port.partlyUntimed
 	needs := func(n *node) bool {
 		kind := n.state.Kind
 		return n.timed && !n.clocked && !n.combines && kind != meaning.Process && kind != meaning.AllTime && slices.ContainsFunc(n.ports, mixed)
@@ -98,11 +96,25 @@ func sourceWithout(p port, has, counts func(*node) bool) string {
 
 // hasEventTime reports whether watermarks reach the step: some input has an AssignTime before it.
 func (n *node) hasEventTime() bool {
-	return slices.ContainsFunc(upstream(n.ports, (*node).clockedWindows), func(from *node) bool { return from.assigns })
+	return slices.ContainsFunc(upstream(n.ports, (*node).endsEventTime), func(from *node) bool { return from.assigns })
 }
 
 // emitsEventTime reports whether the step's outputs have watermarks.
-func (n *node) emitsEventTime() bool { return n.assigns || !n.clockedWindows() && n.hasEventTime() }
+func (n *node) emitsEventTime() bool { return n.assigns || !n.endsEventTime() && n.hasEventTime() }
+
+// endsEventTime reports whether the outputs of a step have no event time, whatever comes before it. A bolt with several
+// inputs waits for the watermarks of each, so one without event time holds back the others.
+func (n *node) endsEventTime() bool {
+	if !n.standsIn || len(n.ports) < 2 {
+		return n.clockedWindows()
+	}
+	return slices.ContainsFunc(n.ports, port.partlyUntimed)
+}
+
+// partlyUntimed reports whether some values reach the port without an AssignTime on their way.
+func (p port) partlyUntimed() bool {
+	return sourceWithout(p, func(n *node) bool { return n.assigns }, (*node).clockedWindows) != ""
+}
 
 // clockedWindows reports whether the step has windows of processing time. Their results have no event time.
 func (n *node) clockedWindows() bool { return n.clocked && len(n.late) > 0 }

@@ -1,10 +1,11 @@
-package results
+package jobs
 
 import (
 	"context"
 	"errors"
 	"fmt"
 	"maps"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -95,5 +96,54 @@ func TestMixedTopologyIsRescaled(t *testing.T) {
 	}
 	if !maps.Equal(got, want) {
 		t.Errorf("got %v\nwant %v", got, want)
+	}
+}
+
+// Tuples wait for a bolt or a step that has failed. They move to a plan in which the steps are fused in another way.
+func TestMixedTopologyMovesTuplesInFlight(t *testing.T) {
+	const all = 1000
+	type event struct {
+		Key    string
+		Second int64
+	}
+	for _, culprit := range []string{"relay", "check"} {
+		dir, got := t.TempDir(), bolt.NewCollector()
+		program := func(broken string) *topology.Builder {
+			fails := func(name string, second int64) error {
+				if name == broken && second == all/2 {
+					return errors.New("a bad row")
+				}
+				return nil
+			}
+			s := stream.New("mixed")
+			in := stream.From(s, "in", stream.Generate(all, func(i int64) int64 { return i }))
+			events := stream.Map(in, "event", func(i int64) event { return event{fmt.Sprint("k", i%4), i} })
+			stream.Map(events, "other", func(e event) string { return e.Key })
+			b := s.Builder()
+			b.Bolt("relay", bolt.Func(func(_ context.Context, t tuple.Tuple, out bolt.Emitter) error {
+				return errors.Join(fails("relay", t.Int(1)), out.Emit(t.Int(1), t.String(0)))
+			})).GroupBy("event", "Key").Fields("second", "key")
+			checked := stream.TryMap(stream.Read[event](s, "relay"), "check", func(_ context.Context, e event) (string, error) {
+				return e.Key, fails("check", e.Second)
+			})
+			stream.KeyBy(checked, func(key string) string { return key }).Count("count")
+			b.Bolt("out", got.New).Global("count")
+			if broken == "" {
+				events.Isolate()
+				in.Isolate()
+			}
+			return b
+		}
+		if _, err := askback.Run(t.Context(), program(culprit), askback.WithDir(dir)); !strings.Contains(fmt.Sprint(err), "a bad row") {
+			t.Fatal(err)
+		}
+		must.Get(askback.Run(t.Context(), program(""), askback.WithDir(dir)))
+		counts := map[any]any{}
+		for _, row := range got.Rows() {
+			counts[row[0]] = row[1]
+		}
+		if fmt.Sprint(counts) != "map[k0:250 k1:250 k2:250 k3:250]" {
+			t.Errorf("after a failure of %s the counts are %v", culprit, counts)
+		}
 	}
 }
