@@ -35,7 +35,9 @@ func readingsSpout(b *topology.Builder, name string, n int64) *topology.Node {
 	})).Fields("extra", "second", "sensor_id")
 }
 
-var relay = bolt.Func(func(_ context.Context, t tuple.Tuple, out bolt.Emitter) error { return out.Row().Tuple(t).Emit() })
+var relay = bolt.Func(func(_ context.Context, t tuple.Tuple, out bolt.Emitter) error {
+	return out.Row().Tuple(t).Emit()
+})
 
 // describing returns a bolt that emits one text for each tuple.
 func describing(text func(tuple.Tuple) string) func() bolt.Bolt {
@@ -89,7 +91,8 @@ func TestWindowBetweenBolts(t *testing.T) {
 		timed := stream.AssignTime(stream.Read[reading](top, "relay"), "time", reading.time, 0)
 		stream.Window(stream.KeyBy(timed, reading.sensor), stream.Tumbling(10*time.Second)).DropLate().Count("count")
 		b.Bolt("print", describing(func(t tuple.Tuple) string {
-			return fmt.Sprint(t.Field("Key").String(), " ", t.Field("Start").Time().Unix()-1e9, " ", t.Field("Value").Int())
+			start := t.Field("Start").Time().Unix() - 1e9
+			return fmt.Sprint(t.Field("Key").String(), " ", start, " ", t.Field("Value").Int())
 		})).GroupBy("count", "Key").Fields("text")
 		out := streamtest.Out(h, "out", stream.Read[string](top, "print"))
 		h.Finish()
@@ -138,7 +141,8 @@ func TestJoinOfSpouts(t *testing.T) {
 		stream.AssignTime(stream.Read[reading](top, "right"), "right-time", reading.time, 0)
 		b.Bolt("relay", relay).Shuffle("right-time").Fields("sensor_id", "second")
 		right := stream.Read[reading](top, "relay").TimeBy(reading.time)
-		join := stream.Join(stream.KeyBy(left, reading.sensor), stream.KeyBy(right, reading.sensor), stream.Between(0, time.Second))
+		join := stream.Join(stream.KeyBy(left, reading.sensor), stream.KeyBy(right, reading.sensor),
+			stream.Between(0, time.Second))
 		join.DropLate().Inner("join").Parallel(3)
 		b.Bolt("print", describing(func(t tuple.Tuple) string {
 			var l, r reading
@@ -250,10 +254,11 @@ func TestBridgeErrors(t *testing.T) {
 		return stream.From(top, "numbers", stream.Generate(0, same[int64]))
 	}
 	window := func(s stream.Stream[reading]) {
-		stream.Window(stream.KeyBy(s.TimeBy(reading.time), reading.sensor), stream.Tumbling(time.Hour)).DropLate().Count("count")
+		keyed := stream.KeyBy(s.TimeBy(reading.time), reading.sensor)
+		stream.Window(keyed, stream.Tumbling(time.Hour)).DropLate().Count("count")
 	}
 	for want, declare := range map[string]func(*topology.Builder, *stream.Topology){
-		"the stream has the fields extra, second, sensor_id, and none for Place": func(_ *topology.Builder, top *stream.Topology) {
+		"extra, second, sensor_id, and none for Place": func(_ *topology.Builder, top *stream.Topology) {
 			stream.Read[struct{ Second, Place int }](top, "in")
 		},
 		"and none for value":  func(_ *topology.Builder, top *stream.Topology) { stream.Read[int](top, "in") },
@@ -282,7 +287,9 @@ func TestBridgeErrors(t *testing.T) {
 			stream.ForEach(numbers(top), "out", ignore)
 			b.Bolt("x", relay).Shuffle("out")
 		},
-		"also as a spout or a bolt": func(_ *topology.Builder, top *stream.Topology) { stream.Map(numbers(top), "in", same) },
+		"also as a spout or a bolt": func(_ *topology.Builder, top *stream.Topology) {
+			stream.Map(numbers(top), "in", same)
+		},
 		"reads its own output": func(b *topology.Builder, top *stream.Topology) {
 			stream.Map(stream.Read[int](top, "x"), "map", same)
 			b.Bolt("x", relay).Shuffle("in").Shuffle("map").Fields("n")
@@ -312,7 +319,8 @@ func TestBridgeErrors(t *testing.T) {
 			b.Bolt("y", relay).Shuffle("count")
 		},
 		"a key may end on a stale value": func(_ *topology.Builder, top *stream.Topology) {
-			stream.To(stream.Map(stream.Read[reading](top, "in"), "map", same).Parallel(2), "out", upsert{new([][]reading)})
+			widened := stream.Map(stream.Read[reading](top, "in"), "map", same).Parallel(2)
+			stream.To(widened, "out", upsert{new([][]reading)})
 		},
 	} {
 		b := topology.New("t")

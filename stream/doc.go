@@ -25,7 +25,7 @@
 // # Steps
 //
 //	From                              reads a source
-//	Read                              reads a spout or a bolt; Of adds steps to a topology of these, and a bolt reads any step by its name
+//	Read                              reads a spout or a bolt; see Of for a bolt that reads a step
 //	Map, Filter, FlatMap              compute
 //	Update                            changes a value in place: for structs of more than four words
 //	TryMap, TryFlatMap                compute, and may fail or wait

@@ -155,7 +155,8 @@ func (c *compiler) checkSubscription(bolt string, in bridge.Input, known string)
 	name, _, _ := strings.Cut(in.From, ":")
 	from := c.t.named(name)
 	if from == nil {
-		c.reject("", "bolt %q reads %.150q, and there is no step, spout or bolt of that name: there are %s", bolt, in.From, known)
+		c.reject("", "bolt %q reads %.150q, and there is no step, spout or bolt of that name: there are %s",
+			bolt, in.From, known)
 		return
 	}
 	if from.standsIn {
@@ -197,8 +198,8 @@ func (c *compiler) checkRead(o *output, known string) {
 	streams := c.request.Operators[i].Streams
 	fields, ok := streams[o.label()]
 	if !ok {
-		c.reject("", "Read of %.150q, and %q declares no such stream: declare it with Fields or Stream, or read one of %q",
-			from, name, slices.Sorted(maps.Keys(streams)))
+		c.reject("", "Read of %.150q, and %q declares no such stream: "+
+			"declare it with Fields or Stream, or read one of %q", from, name, slices.Sorted(maps.Keys(streams)))
 		return
 	}
 	own, _ := typ.Fields()
@@ -206,7 +207,8 @@ func (c *compiler) checkRead(o *output, known string) {
 	case err != nil:
 		c.reject("", "Read[%s] of %q: its values cannot be decoded: %v", typ, from, err)
 	case len(own) == 0:
-		c.reject("", "Read[%s] of %q: the type has no exported field: give it some of %s", typ, from, strings.Join(fields, ", "))
+		c.reject("", "Read[%s] of %q: the type has no exported field: give it some of %s",
+			typ, from, strings.Join(fields, ", "))
 	case len(missing) > 0:
 		c.reject("", "Read[%s] of %q: the stream has the fields %s, and none for %s: read it as a struct, "+
 			"and name the stream's field in a tag `askback:\"name\"`, or leave a field out by `askback:\"-\"`",

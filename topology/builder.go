@@ -91,7 +91,8 @@ func (b *Builder) add(n *Node) *Node {
 // one value, the last call counts; where it adds a stream or an input, each call adds one.
 //
 // A from names the stream to read: "op" is op's default stream, "op:name" a named one. The operator may be
-// declared later, and may be a typed step; see stream.Of. A bolt may read several streams, but the same stream only once.
+// declared later, and may be a typed step; see stream.Of. A bolt may read several streams, but the same stream
+// only once.
 type Node struct {
 	op      Operator // with the settings that a plan takes as they are
 	isSpout bool

@@ -6,8 +6,8 @@ import (
 )
 
 // Override returns a copy of the topology in which some operators have another number of tasks, by their names, than was
-// declared. Only typed steps that take their number from such a spout or bolt follow; see Rescale. Build checks it as it
-// checks Parallel.
+// declared. Only typed steps that take their number from such a spout or bolt follow; see Rescale. Build checks it as
+// it checks Parallel.
 func (b *Builder) Override(parallel map[string]int) *Builder {
 	if len(parallel) == 0 {
 		return b

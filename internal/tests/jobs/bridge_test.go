@@ -52,6 +52,7 @@ func TestMixedTopologyIsRescaled(t *testing.T) {
 		Sum    int64
 	}
 	key := func(i int64) string { return fmt.Sprint("k", i%keys) }
+	at := func(second int64) time.Time { return time.Unix(second, 0) }
 	want, got := map[string]int64{}, map[string]int64{}
 	for i := range int64(all) {
 		want[fmt.Sprint(key(i), " ", i/size*size)] += i/keys + 1
@@ -71,17 +72,20 @@ func TestMixedTopologyIsRescaled(t *testing.T) {
 			return out.Emit(i)
 		})).Fields("i")
 		s := stream.Of(b)
-		timed := stream.AssignTime(stream.Read[int64](s, "in"), "time", func(i int64) time.Time { return time.Unix(i, 0) }, 0)
+		timed := stream.AssignTime(stream.Read[int64](s, "in"), "time", at, 0)
 		if run == 1 { // so that "event" begins an operator
 			timed.Isolate()
 		}
 		stream.Map(timed, "event", func(i int64) event { return event{key(i), i} })
-		b.Bolt("number", func() bolt.Bolt { return new(keyCounter) }).Parallel(2).GroupBy("event", "Key").Fields("key", "second", "n")
-		rows := stream.Read[numbered](s, "number").TimeBy(func(v numbered) time.Time { return time.Unix(v.Second, 0) })
-		windows := stream.Window(stream.KeyBy(rows, func(v numbered) string { return v.Key }), stream.Tumbling(size*time.Second))
+		b.Bolt("number", func() bolt.Bolt { return new(keyCounter) }).Parallel(2).
+			GroupBy("event", "Key").Fields("key", "second", "n")
+		rows := stream.Read[numbered](s, "number").TimeBy(func(v numbered) time.Time { return at(v.Second) })
+		byKey := stream.KeyBy(rows, func(v numbered) string { return v.Key })
+		windows := stream.Window(byKey, stream.Tumbling(size*time.Second))
 		stream.AggregateWindow(windows.DropLate(), "sum", stream.Sum(func(v numbered) int64 { return v.N }))
 		b.Bolt("print", bolt.Func(func(_ context.Context, t tuple.Tuple, out bolt.Emitter) error {
-			return out.Emit(fmt.Sprint(t.Field("Key").String(), " ", t.Field("Start").Time().Unix()), t.Field("Value").Int())
+			window := fmt.Sprint(t.Field("Key").String(), " ", t.Field("Start").Time().Unix())
+			return out.Emit(window, t.Field("Value").Int())
 		})).Shuffle("sum").Fields("window", "sum")
 		stream.ForEach(stream.Read[total](s, "print"), "out", func(_ context.Context, v total) error {
 			mu.Lock()
@@ -92,7 +96,8 @@ func TestMixedTopologyIsRescaled(t *testing.T) {
 			got[v.Window] = v.Sum
 			return nil
 		})
-		must.Get(askback.Run(t.Context(), b.Rescale(tasks), askback.WithDir(dir), askback.WithDrain(drain, 0), faults.Kill(3, seed)))
+		must.Get(askback.Run(t.Context(), b.Rescale(tasks), askback.WithDir(dir), askback.WithDrain(drain, 0),
+			faults.Kill(3, seed)))
 	}
 	if !maps.Equal(got, want) {
 		t.Errorf("got %v\nwant %v", got, want)
@@ -123,7 +128,8 @@ func TestMixedTopologyMovesTuplesInFlight(t *testing.T) {
 			b.Bolt("relay", bolt.Func(func(_ context.Context, t tuple.Tuple, out bolt.Emitter) error {
 				return errors.Join(fails("relay", t.Int(1)), out.Emit(t.Int(1), t.String(0)))
 			})).GroupBy("event", "Key").Fields("second", "key")
-			checked := stream.TryMap(stream.Read[event](s, "relay"), "check", func(_ context.Context, e event) (string, error) {
+			relayed := stream.Read[event](s, "relay")
+			checked := stream.TryMap(relayed, "check", func(_ context.Context, e event) (string, error) {
 				return e.Key, fails("check", e.Second)
 			})
 			stream.KeyBy(checked, func(key string) string { return key }).Count("count")
@@ -134,7 +140,8 @@ func TestMixedTopologyMovesTuplesInFlight(t *testing.T) {
 			}
 			return b
 		}
-		if _, err := askback.Run(t.Context(), program(culprit), askback.WithDir(dir)); !strings.Contains(fmt.Sprint(err), "a bad row") {
+		_, err := askback.Run(t.Context(), program(culprit), askback.WithDir(dir))
+		if !strings.Contains(fmt.Sprint(err), "a bad row") {
 			t.Fatal(err)
 		}
 		must.Get(askback.Run(t.Context(), program(""), askback.WithDir(dir)))

@@ -31,7 +31,9 @@ func TestBoltUpsertsBehindShuffle(t *testing.T) {
 			return out.Emit(i/words+1, fmt.Sprint("w", i%words/2), i%words%2)
 		})).Fields("n", "text", "part")
 		columns := []postgres.Column{{Name: "word", Field: "text"}, {Name: "part"}, {Name: "n"}}
-		sink := postgres.Bolt(postgres.Config{Open: open, Table: name, Hold: hold, Key: []string{"word", "part"}, Columns: columns})
+		sink := postgres.Bolt(postgres.Config{
+			Open: open, Table: name, Hold: hold, Key: []string{"word", "part"}, Columns: columns,
+		})
 		b.Bolt("out", sink).Parallel(2).Shuffle("counts")
 		seed, _ := chanceOf(t)
 		must.Get(askback.Run(t.Context(), b, faults.Kill(3, seed)))
