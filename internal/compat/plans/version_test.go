@@ -138,7 +138,7 @@ func TestStrategyIsInTheVersion(t *testing.T) {
 func TestBoltBehindSteps(t *testing.T) {
 	with := func(declare func(visits)) uint64 {
 		b := program(declare).Builder()
-		b.Bolt("rows", func() bolt.Bolt { return idle{} }).Shuffle("in")
+		b.Bolt("rows", func() bolt.Bolt { return idle{} }).Shuffle("step")
 		return must.Get(b.Build()).Version
 	}
 	if with(sending[struct{ A, B int }]) == with(sending[struct{ B, A int }]) {
