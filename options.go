@@ -192,7 +192,7 @@ func WithVersion(version string) Option { return func(c *config) { c.run.Version
 func WithStopTimeout(d time.Duration) Option { return func(c *config) { c.run.StopTimeout = d } }
 
 // WithStuckAfter sets how long a task may be in one call of its operator, or wait without having consumed or emitted anything,
-// before that is a Problem. Default 10 s.
+// before that is a Problem. Default 10 s. A longer time also raises the limits of a Next that blocks; see spout.Spout.
 func WithStuckAfter(d time.Duration) Option { return func(c *config) { c.run.StuckAfter = d } }
 
 // OnLatency calls f, from the goroutines of sinks, with the age of the oldest root of each frame that they consumed. F

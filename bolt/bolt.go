@@ -22,7 +22,9 @@ type Emitter = tuple.Emitter
 // A Bolt consumes tuples, and may emit others.
 //
 // Threading: one goroutine owns a task. It calls every method of the bolt, one call at a time; a bolt needs no lock, and
-// must not pass t, out or bytes read from them to another goroutine or keep them after the call.
+// must not pass t, out or bytes read from them to another goroutine or keep them after the call. The task fails
+// when it finds a kept t read, or out used concurrently or between calls. It also fails if the factory returns a bolt
+// that it has returned before, unless all fields of that are set and it has neither Prepare nor Restore.
 //
 // Determinism: a restored task consumes the same tuples in the same order again and must emit the same tuples
 // and reach the same state. So a bolt takes the time and chance from its Context, never from the machine, and
@@ -44,7 +46,9 @@ type Emitter = tuple.Emitter
 // if the task is stopped. If the call then fails, that output stays. Execute under retries or a policy holds all its output
 // in memory instead.
 //
-// The optional interfaces below are found by type assertion on the value that the operator's factory returns.
+// The optional interfaces below are found by type assertion on the value that the operator's factory returns. A
+// topology is refused if that has a method which looks like one of theirs and would never be called: with another
+// signature, with a pointer receiver that the value lacks, or without its declaration.
 type Bolt interface {
 	Execute(ctx context.Context, t tuple.Tuple, out Emitter) error
 }
@@ -80,6 +84,9 @@ type Finisher interface {
 
 // A Ticker is called on the interval set when the topology is built. The time is recorded, so that a restored
 // task is ticked at the same place with the same time.
+//
+// When all inputs have ended it is ticked once more, before Finish, with a time up to one interval ahead. A drain
+// gives no such tick: what the bolt holds stays in its state.
 type Ticker interface {
 	Tick(ctx context.Context, now time.Time, out Emitter) error
 }

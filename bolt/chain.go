@@ -26,7 +26,8 @@ import (
 // that is new to a restored chain begins empty.
 //
 // Tick and Finish reach the steps in order, so that the rows that a step emits in them reach the next step before that
-// one's own Tick or Finish. All steps with Tick are ticked on the operator's interval.
+// one's own Tick or Finish. All steps with Tick are ticked on the operator's interval. At the end
+// of the input, each gets its last Tick just before its own Finish.
 //
 // A step that handles watermarks (WatermarkHandler) receives them between the tuples of the step before it, and passes them on; past any
 // other step the chain does.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/askback/askback/internal/codec/loan"
 	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/internal/operator/contract"
 	"github.com/askback/askback/internal/stored"
@@ -27,6 +28,8 @@ type chain struct {
 	err  error           // the first one of the running call
 	call uint64          // the number of the running call
 	runs int             // the place of the step whose code runs, -1: none. After a panic it is that of the culprit
+
+	lastTick time.Time // see TickAtEnd
 }
 
 var (
@@ -51,6 +54,7 @@ type handover struct {
 	chain   *chain
 	to      int // the place of the next step
 	row     *tuple.Row
+	guard   loan.Guard
 	cursor  tuple.Cursor
 	origin  tuple.Origin
 	refused error     // the error of a row of the running call
@@ -62,7 +66,7 @@ type handover struct {
 const maxStepTuple = 512
 
 func newHandover(c *chain, f *tuple.Fields, to int) *handover {
-	h := &handover{chain: c, to: to}
+	h := &handover{chain: c, to: to, guard: loan.Guard{Lender: loan.Nobody}}
 	h.row = tuple.NewRow(f, h)
 	h.origin = tuple.Origin{Channel: new(msgid.Channel), Fields: f}
 	h.goTo(0)
@@ -112,8 +116,16 @@ func (h *handover) Take(r *tuple.Row) error {
 		h.call, h.mark = c.call, h.cursor.Seq()
 	}
 	h.cursor.View(r)
-	return c.parts[h.to].execute(h.cursor.Tuple())
+	if h.guard.Lender.Copies {
+		h.cursor.Detach()
+	}
+	err := c.parts[h.to].execute(h.cursor.Lend())
+	h.cursor.Return()
+	return err
 }
+
+// Guard implements loan.Guarded.
+func (h *handover) Guard() *loan.Guard { return &h.guard }
 
 // EmitWatermark implements tuple.WatermarkEmitter: the next step processes the watermark behind the tuples that it has been given.
 func (h *handover) EmitWatermark(at time.Time) error {
@@ -275,10 +287,18 @@ func (c *chain) each(f func(p *part) error) error {
 	return c.end()
 }
 
+// TickAtEnd implements contract.EndTicker.
+func (c *chain) TickAtEnd(now time.Time) { c.lastTick = now }
+
 // Finish implements Finisher.
 func (c *chain) Finish(ctx context.Context, out Emitter) error {
 	c.begin(ctx, out)
 	return c.each(func(p *part) error {
+		if b, ok := p.bolt.(Ticker); ok && !c.lastTick.IsZero() {
+			if err := p.result(b.Tick(ctx, c.lastTick, p.emitter())); err != nil || c.err != nil {
+				return err
+			}
+		}
 		if b, ok := p.bolt.(Finisher); ok {
 			return p.result(b.Finish(ctx, p.emitter()))
 		}
@@ -388,6 +408,10 @@ func (c *chain) Prepare(ctx Context) error {
 		if p.next != nil {
 			next := msgid.Alias{Operator: c.parts[i+1].name, Index: index}
 			*p.next.origin.Channel = msgid.Channel{Source: msgid.Alias{Operator: p.name, Index: index}, Target: next}
+			if task := loan.Of(ctx); task != nil {
+				p.next.guard.Lender = task.Lender
+				p.next.cursor.Watch(p.next)
+			}
 		}
 		if b, ok := p.bolt.(Preparer); ok {
 			if err := b.Prepare(own); err != nil {

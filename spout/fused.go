@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/codec/loan"
 	"github.com/askback/askback/internal/connector/source/position"
 	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/operator/contract"
@@ -42,12 +43,14 @@ var (
 type entry struct {
 	of      *fused
 	row     *tuple.Row
+	guard   loan.Guard
 	cursor  tuple.Cursor
 	origin  tuple.Origin
 	channel msgid.Channel
 }
 
 func (e *entry) init(x *fused, f *tuple.Fields) {
+	e.guard.Lender = loan.Nobody
 	e.of, e.row = x, tuple.NewRow(f, e)
 	e.origin = tuple.Origin{Channel: &e.channel, Fields: f}
 	e.goTo(0)
@@ -73,6 +76,9 @@ func (e *entry) On(stream string) tuple.Emitter {
 	return e.of.out.On(stream)
 }
 
+// Guard implements loan.Guarded.
+func (e *entry) Guard() *loan.Guard { return &e.guard }
+
 // Refuse implements tuple.Refuser.
 func (e *entry) Refuse(err error) { e.of.fail(err) }
 
@@ -81,7 +87,11 @@ func (e *entry) Take(r *tuple.Row) error {
 	x := e.of
 	if x.err == nil {
 		e.cursor.View(r)
-		x.err = x.bolts.Execute(x.ctx, e.cursor.Tuple(), x.out)
+		if e.guard.Lender.Copies {
+			e.cursor.Detach()
+		}
+		x.err = x.bolts.Execute(x.ctx, e.cursor.Lend(), x.out)
+		e.cursor.Return()
 	}
 	return x.err
 }
@@ -128,6 +138,10 @@ func (x *fused) Open(ctx bolt.Context) error {
 	if err := (wrapped{x.from}).Open(ctx); err != nil {
 		return err
 	}
+	if g := loan.Of(ctx); g != nil {
+		x.in.guard.Lender = g.Lender
+		x.in.cursor.Watch(&x.in)
+	}
 	task := ctx.Task()
 	x.in.channel = msgid.Channel{Source: task.Alias, Target: msgid.Alias{Operator: x.steps[0], Index: task.Alias.Index}}
 	if err := x.bolts.(bolt.Preparer).Prepare(ctx); err != nil {
@@ -162,6 +176,15 @@ func (x *fused) Unsaved(yield func(step string, part any)) {
 		b.Unsaved(yield)
 	}
 }
+
+// Inner implements contract.Holder.
+func (x *fused) Inner(yield func(step string, part any)) {
+	yield("", x.from)
+	yield("", x.bolts)
+}
+
+// Guard implements loan.Guarded. It is busy while the bolts run.
+func (x *fused) Guard() *loan.Guard { return &x.in.guard }
 
 // form begins a position: the rows that the source has emitted, the chain's snapshot after its length, and the source's own
 // position follow.

@@ -38,6 +38,9 @@ type Spout interface {
 	// emitted in that call), and ErrIdle when there is no tuple now. Any other error fails the task, which is restarted and
 	// seeks to its last snapshot. Only io.EOF itself ends the input. An error that wraps it, as that of a broken
 	// connection does, is a failure.
+	//
+	// Next must not wait for input, since the task sends nothing meanwhile. Once it has emitted, or in a drain, the
+	// topology fails at a call that takes 10 s; at one of 60 s if the spout has never asked for ctx.Done.
 	Next(ctx context.Context, out Emitter) error
 	// Position appends to dst the encoded position of the next call of Next.
 	Position(dst []byte) []byte
@@ -92,6 +95,7 @@ type Pacer interface {
 // A spout that implements io.Closer is closed when its task ends or is killed.
 
 // A Source makes the spout of each task. A topology is built from sources, since each task needs its own.
+// A task fails if it gets a spout that another one has had.
 type Source interface {
 	New() Spout
 }

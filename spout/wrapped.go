@@ -85,6 +85,9 @@ func (w wrapped) Unsaved(yield func(step string, part any)) {
 	}
 }
 
+// Inner implements contract.Holder.
+func (w wrapped) Inner(yield func(step string, part any)) { yield("", w.Spout) }
+
 // Late implements bolt.LateCounter.
 func (w wrapped) Late() (all, dropped uint64) {
 	if l, ok := w.Spout.(bolt.LateCounter); ok {

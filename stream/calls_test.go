@@ -65,6 +65,11 @@ type notingSink struct{ *journal }
 
 func (s notingSink) New() stream.Writer[Num] { return notingWriter(s) }
 
+// An untickedSink has decided against ticks.
+type untickedSink struct{ notingSink }
+
+func (untickedSink) Every() time.Duration { return 0 }
+
 type notingWriter struct{ *journal }
 
 func (w notingWriter) Write(_ context.Context, v Num) error {
@@ -89,7 +94,7 @@ func TestCallsOfAnOperator(t *testing.T) {
 	all := []string{
 		"value 1", "write 1", "value 1", "write 1",
 		"tick", "write 100", "tick again", "sink's tick",
-		"end", "write 200", "end again", "sink's finish",
+		"end", "write 200", "end again", "sink's tick", "sink's finish",
 	}
 	steps := map[string]string{"write": "out", "sink's": "out", "value": "noting", "tick": "noting", "end": "noting"}
 	for i, fails := range append([]string{""}, all...) {
@@ -133,7 +138,7 @@ func TestTicksOfOtherSteps(t *testing.T) {
 	in := streamtest.In[Num](h, "in")
 	counts := stream.Map(stream.KeyBy(in.Stream(), key).Count("count"), "num", func(e count) Num { return Num{e.Key, e.Value} })
 	noting := stream.Process("noting", func() Noting { return Noting{j} }, stream.On(counts, Noting.Num), stream.OnTick(time.Second, Noting.Tick))
-	stream.To(noting, "out", notingSink{j})
+	stream.To(noting, "out", untickedSink{notingSink{j}})
 	in.Send(Num{Key: "a"}, Num{Key: "a"})
 	h.Advance(time.Second)
 	h.Finish()

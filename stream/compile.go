@@ -43,6 +43,7 @@ func (c *compiler) check() {
 	for _, n := range t.nodes {
 		c.connect(n)
 		c.checkKept(n)
+		c.checkWriter(n)
 		c.checkEmission(n)
 		c.checkInOrder(n)
 		c.checkTable(n)

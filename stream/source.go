@@ -33,6 +33,7 @@ type Reader[T any] interface {
 	// that call), and spout.ErrIdle when there is no value now. Any other error fails the task, which is restarted and
 	// seeks to its last snapshot. The context ends when the task is stopped.
 	// Only io.EOF itself ends the input. An error that wraps it, as that of a broken connection does, is a failure.
+	// As for a spout.Spout, the topology fails if Next waits for input, or if out is called concurrently or after Next.
 	Next(ctx context.Context, out func(T)) error
 	// Position appends to dst the encoded position of the next call of Next.
 	Position(dst []byte) []byte
@@ -68,6 +69,7 @@ type KeyedSink[T any] interface {
 // The optional interfaces of a bolt count here too, found by type assertion: bolt.Preparer, bolt.Ticker, bolt.Finisher (the
 // emitter is nil in both), bolt.Snapshotter, bolt.Committer, io.Closer. A sink with exactly-once effects is a
 // bolt.Committer, or idempotent: an Identifier gets the id by which it recognizes a value that it has written.
+// A writer with such a method that would never be called is refused; see bolt.Bolt.
 //
 // A restored task may take the values that no snapshot covers in another order. So the number of calls identifies no value.
 type Writer[T any] interface {

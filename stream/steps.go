@@ -27,11 +27,18 @@ func From[T any](t *Topology, name string, from Source[T]) Stream[T] {
 		r, next := from.New(), operator.ByValue[T](x.push(out))
 		reading := &operator.Reading{Reader: r, Reject: n.rejecter(x), DeadLetters: n.keepsRecords()}
 		isRecord, _ := recordTest(from).(func(T) bool)
+		guard := operator.NewGuard()
+		reading.Out = guard
 		count := func(v T) {
+			if !guard.Free() && guard.Check() != nil {
+				return
+			}
+			guard.Busy, guard.Used = true, true
 			if isRecord == nil || isRecord(v) {
 				reading.Records++
 			}
 			next(v)
+			guard.Busy = false
 		}
 		reading.Read = func(ctx context.Context) error { return r.Next(ctx, count) }
 		return &operator.Part{Reading: reading}

@@ -295,6 +295,7 @@ func (c *compiler) sample(at Error, n *Node) {
 		defer guard(func() { _ = closer.Close() })
 	}
 	c.compose(at, b)
+	c.methods(n, b)
 	_, composed := b.(bolt.Composition)
 	if _, ticks := b.(bolt.Ticker); n.ticks && !ticks && composed {
 		c.fail(at, "Tick(%v), but none of its steps has a method Tick(context.Context, time.Time, bolt.Emitter) error: add it, or drop Tick", n.op.Tick)

@@ -51,6 +51,8 @@ type Operator struct {
 
 	Tasks []*Task // by index of their alias
 
+	refusals []error // see Plan.Refusal
+
 	typed *meaning.Operator // of an operator of package stream; it is hashed in place of Semantics, Tick and the fields
 	keys  bridge.NewKey     // of a bolt that writes by key
 }

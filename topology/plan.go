@@ -78,6 +78,7 @@ func (p *Plan) Warnings() (all []string) {
 func (p *Plan) Refusal() error {
 	var all []error
 	for _, o := range p.Operators {
+		all = append(all, o.refusals...)
 		if o.typed != nil {
 			all = append(all, o.typed.Refusals...)
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/vmihailenco/msgpack/v5"
 
+	"github.com/askback/askback/internal/codec/loan"
 	"github.com/askback/askback/internal/codec/wire"
 )
 
@@ -27,7 +28,9 @@ func (r *Row) Values(values ...any) *Row {
 // Any appends a value of any type that msgpack has a form for: the types that Values lists, and arrays, maps, structs and
 // pointers to them, nested as deep as MaxDepth and of at most 2^18 parts. A value that holds itself is refused.
 //
-// A map is written in the order of its encoded keys, wherever it is nested.
+// A map is written in the order of its encoded keys, wherever it is nested. A Value is written as its field is, a
+// Tuple as the array of its fields, and an error with unexported fields as its text. Any other value is refused if a
+// part of it would be lost, such as an unexported field without the tag `msgpack:"-"`.
 func (r *Row) Any(v any) *Row {
 	switch v := v.(type) {
 	case nil:
@@ -55,9 +58,16 @@ func (r *Row) Any(v any) *Row {
 	case time.Time:
 		return r.Time(v)
 	}
+	strict := !r.guard.Lender.Lenient || r.guard.Lender == loan.Nobody
+	if strict && r.whole(v) {
+		return r
+	}
 	if r.begin() {
 		start := len(r.buf)
 		buf, err := appendAny(r.buf, v)
+		if err == nil && strict {
+			err = lost(reflect.ValueOf(v))
+		}
 		if err != nil {
 			buf = append(buf[:start], wire.Nil)
 			r.fail(fmt.Errorf("%w: %T for field %s: %w", ErrEncode, v, r.fields.name(r.n-1), err))
@@ -68,11 +78,34 @@ func (r *Row) Any(v any) *Row {
 	return r
 }
 
+// whole appends a value whose content msgpack cannot reach, if it has another form. It reports whether it has.
+func (r *Row) whole(v any) bool {
+	switch v := v.(type) {
+	case Value:
+		r.Raw(v.Raw())
+	case Tuple:
+		r.Raw(v.Encoded())
+	case error:
+		value := reflect.ValueOf(v)
+		if value.Kind() == reflect.Pointer && value.IsNil() {
+			r.Nil()
+			return true
+		}
+		if l := lossOf(value.Type()); l.err == nil && !l.dynamic {
+			return false
+		}
+		r.String(v.Error())
+	default:
+		return false
+	}
+	return true
+}
+
 // Any returns a field as a Go value: nil, bool, int64 (uint64 above its range), float64, string, []byte for
 // binary, time.Time in UTC, []any, or map[string]any. A map whose keys are not all strings, or an extension
 // other than a timestamp, is an error. The result shares nothing with the frame.
 func (t Tuple) Any(i int) any {
-	v := t.c.field(i)
+	v := t.field(i)
 	if v == nil {
 		return nil
 	}
@@ -93,7 +126,7 @@ func (t Tuple) Any(i int) any {
 func (t Tuple) Decode(i int, ptr any) (err error) {
 	v := t.Raw(i)
 	if v == nil {
-		return t.c.err
+		return t.Err()
 	}
 	defer func() {
 		// The library calls methods of ptr's type, and reflects upon it.

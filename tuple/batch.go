@@ -51,7 +51,7 @@ func (b *Batch) Next() bool {
 }
 
 // Tuple returns the tuple that Next or Take has gone to last; before either, the first one. It is a view, which moves with them.
-func (b *Batch) Tuple() Tuple { return Tuple{b.c} }
+func (b *Batch) Tuple() Tuple { return b.c.Lend() }
 
 // Taken returns how many tuples Next and Take have gone to.
 func (b *Batch) Taken() int {
@@ -202,7 +202,7 @@ func (b *Batch) visit(i int, read func(Tuple)) {
 	size, _, _ := Skip(c.b[at[0]:]) // Take has checked it
 	c.moveTo(at, int(at[0])+size, b.from+msgid.Seq(i))
 	c.err = nil
-	if read(Tuple{c}); c.err == nil || err != nil && seq <= c.seq {
+	if read(Tuple{c: c}); c.err == nil || err != nil && seq <= c.seq {
 		c.moveTo(b.back, end, seq)
 		c.err = err
 	}

@@ -28,6 +28,7 @@ import (
 // zero value is ready for Reset. A Cursor belongs to one goroutine, and keeps the payload until the next Reset.
 // It must not be copied once used.
 type Cursor struct {
+	loans  loans
 	b      []byte
 	start  int      // where the current item begins
 	end    int      // where it ends
@@ -64,7 +65,9 @@ type Stream struct {
 
 // Reset goes to the front of a payload.
 func (c *Cursor) Reset(payload []byte, o Origin) {
-	*c = Cursor{b: payload, at: c.at, want: widthOf(o.Fields), origin: o, own: o.Fields, seq: o.First - 1}
+	*c = Cursor{
+		b: payload, at: c.at, loans: c.loans, want: widthOf(o.Fields), origin: o, own: o.Fields, seq: o.First - 1,
+	}
 	if uint64(len(payload)) > math.MaxUint32 {
 		c.failed = fmt.Errorf("%w: %d bytes", ErrTooLarge, len(payload))
 	}
@@ -130,7 +133,7 @@ func (c *Cursor) View(r *Row) {
 }
 
 // Tuple returns the current item as a tuple. It is a view: it shows the item that the cursor is at.
-func (c *Cursor) Tuple() Tuple { return Tuple{c} }
+func (c *Cursor) Tuple() Tuple { return Tuple{c: c} }
 
 // Start returns where in the payload the current item begins, in bytes. A tuple of another stream than the channel's
 // begins behind the tag that names its stream.

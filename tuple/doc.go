@@ -19,7 +19,9 @@
 // # The caller's duties
 //
 // A bolt must not keep a Tuple, or bytes read from it, after Execute has returned: the next tuple and the next frame
-// take their place. It copies what it keeps; String copies.
+// take their place. It copies what it keeps; String copies. A task fails if its bolt reads a kept Tuple. Kept bytes
+// stay as they are if the bolt's type has a field or a state.Map that can hold a []byte, since its task then copies
+// each frame. Bytes that a closure keeps are overwritten.
 //
 // The runner of a bolt asks Tuple.Err when Execute has returned: readers do not return errors one by one. The emitter of
 // a row heeds the error of Emit, which also reports failures of the calls before it.

@@ -3,7 +3,8 @@ package tuple
 import "time"
 
 // An Emitter takes the tuples that a spout or a bolt emits. It belongs to the task's goroutine: use it only inside the
-// call that it was handed to, never from another goroutine.
+// call that it was handed to, never from another goroutine. A task fails if it finds its emitter in use by two
+// goroutines at once, or between calls.
 type Emitter interface {
 	// Row begins a tuple on the default stream. The values follow, one call each, and Emit ends it:
 	//

@@ -8,6 +8,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/askback/askback/internal/codec/loan"
 	"github.com/askback/askback/internal/codec/short"
 	"github.com/askback/askback/internal/codec/wire"
 )
@@ -53,6 +54,8 @@ type Row struct {
 	ahead  int    // the field that is hashed as it is appended; -1: none
 	hash   uint64 // of that field
 	has    rowFlags
+	begun  uint32 // calls of Begin since the last Emit
+	guard  *loan.Guard
 	err    error
 	broken error
 	fields *Fields
@@ -70,7 +73,7 @@ const (
 
 // NewRow returns a row for tuples with these fields, emitted to s.
 func NewRow(f *Fields, s Sink) *Row {
-	r := &Row{fields: f, sink: s, ahead: -1, at: make([]uint32, f.Len()), buf: make([]byte, 0, 128)}
+	r := &Row{fields: f, sink: s, guard: guardOf(s), ahead: -1, at: make([]uint32, f.Len()), buf: make([]byte, 0, 128)}
 	r.buf = wire.AppendArray(r.buf, f.Len())
 	r.head = len(r.buf)
 	return r
@@ -88,6 +91,7 @@ func NewBrokenRow(err error, s Sink) *Row {
 func (r *Row) Begin() *Row {
 	r.buf = r.buf[:r.head]
 	r.n, r.has = 0, 0
+	r.begun++
 	if r.err != nil {
 		r.err = r.broken
 	}
@@ -96,10 +100,16 @@ func (r *Row) Begin() *Row {
 
 // Emit ends the tuple and hands it to the sink.
 func (r *Row) Emit() error {
-	if r.n != len(r.at) || r.err != nil {
-		return r.refuse()
+	g := r.guard
+	if r.n != len(r.at) || r.err != nil || r.begun != 1 || !g.Free() {
+		if err := r.check(); err != nil {
+			return err
+		}
 	}
-	return r.sink.Take(r)
+	r.begun, g.Busy = 0, true
+	err := r.sink.Take(r)
+	g.Busy = false
+	return err
 }
 
 // To names the task of the target operator that receives the tuple. It is for streams that are grouped directly.
@@ -200,7 +210,7 @@ func (r *Row) Uint(n uint64) *Row {
 }
 
 // Float appends a floating-point value, always of 64 bits: Float(1) and Int(1) are different tuples, and so are
-// Float(0) and Float(-0). Every NaN is written alike.
+// Float(0) and Float(-0), so GroupBy refuses -0 in a key. Every NaN is written alike.
 func (r *Row) Float(x float64) *Row {
 	if r.begin() {
 		r.buf = wire.AppendFloat(r.buf, x)
@@ -253,6 +263,10 @@ func (r *Row) Raw(v []byte) *Row {
 
 // Tuple appends all values of a tuple, as they are.
 func (r *Row) Tuple(t Tuple) *Row {
+	if t.expired() {
+		r.fail(loan.KeptTuple.Err())
+		return r
+	}
 	c, n := t.c, r.n
 	r.n += c.n
 	if c.n == 0 || r.n > len(r.at) {
@@ -294,6 +308,9 @@ func (r *Row) Content(i int) []byte {
 	}
 	return wire.Grouped(r.buf[r.at[i]:end:end])
 }
+
+// From returns the msgpack bytes of value i of a complete row, and of those after it, until the next Begin.
+func (r *Row) From(i int) []byte { return r.buf[r.at[i]:] }
 
 // Hash returns Hash(Content(i)), by which one field is grouped.
 func (r *Row) Hash(i int) uint64 {
@@ -349,12 +366,4 @@ func (r *Row) fail(err error) {
 	if r.err == nil {
 		r.err = err
 	}
-}
-
-func (r *Row) refuse() error {
-	r.fail(fmt.Errorf("%w: %d for %d fields (%s)", ErrValueCount, r.n, len(r.at), r.fields))
-	if s, ok := r.sink.(Refuser); ok {
-		s.Refuse(r.err)
-	}
-	return r.err
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/internal/codec/lane"
+	"github.com/askback/askback/internal/codec/loan"
 	"github.com/askback/askback/internal/codec/wire"
 	"github.com/askback/askback/msgid"
 )
@@ -15,7 +16,8 @@ import (
 // decoded.
 //
 // It is valid until its cursor's next Next, which for a bolt means: until Execute returns. The same holds for
-// the bytes that Bytes, Raw and Encoded return; they must not be changed. Copy what is to be kept.
+// the bytes that Bytes, Raw and Encoded return; they must not be changed. Copy what is to be kept. A task fails if its
+// bolt reads a tuple after the call.
 //
 // A reader whose field has another type or is not there returns
 // the zero value. The first such error stays with the tuple and Err returns it; the runtime asks when Execute
@@ -23,7 +25,10 @@ import (
 // only before it does something that cannot be taken back.
 //
 // A Tuple comes from a Cursor or from New; the zero Tuple is not usable.
-type Tuple struct{ c *Cursor }
+type Tuple struct {
+	c    *Cursor
+	loan uint64 // its number, if it is one of Cursor.Lend; else 0
+}
 
 // A FieldError reports a field that could not be read as the type that was asked for.
 type FieldError struct {
@@ -47,14 +52,27 @@ func New(f *Fields, values ...any) (Tuple, error) {
 }
 
 // Len returns the number of fields.
-func (t Tuple) Len() int { return t.c.n }
+func (t Tuple) Len() int {
+	if t.expired() {
+		return 0
+	}
+	return t.c.n
+}
 
 // Err returns the first error of a reader since the cursor came to this tuple.
-func (t Tuple) Err() error { return t.c.err }
+func (t Tuple) Err() error {
+	if t.expired() {
+		return loan.KeptTuple.Err()
+	}
+	return t.c.err
+}
 
 // ID returns the tuple's message id. All streams from one task to another share the channel of the first, and so
 // its numbers. Ask Stream for the stream of the tuple.
 func (t Tuple) ID() msgid.ID {
+	if t.expired() {
+		return msgid.ID{}
+	}
 	id := msgid.ID{Seq: t.c.seq}
 	if ch := t.c.origin.Channel; ch != nil {
 		id.Channel = *ch
@@ -65,7 +83,7 @@ func (t Tuple) ID() msgid.ID {
 // Source returns the task that emitted the tuple. For a bolt that reads a typed step it has the name of that step.
 func (t Tuple) Source() msgid.Alias {
 	ch := t.c.origin.Channel
-	if ch == nil {
+	if ch == nil || t.expired() {
 		return msgid.Alias{}
 	}
 	source := ch.Source
@@ -77,6 +95,9 @@ func (t Tuple) Source() msgid.Alias {
 
 // Stream returns the stream that the tuple was emitted on; "" is the default stream.
 func (t Tuple) Stream() string {
+	if t.expired() {
+		return ""
+	}
 	if step := t.c.step(); step != "" {
 		_, output, _ := strings.Cut(step, ":")
 		return output
@@ -101,6 +122,9 @@ func (t Tuple) Field(name string) Value {
 
 // Bytes returns the bytes of a string or binary field, without copying.
 func (t Tuple) Bytes(i int) []byte {
+	if t.expired() {
+		return nil
+	}
 	v := t.c.field(i)
 	if v == nil {
 		return nil
@@ -120,14 +144,14 @@ func (t Tuple) String(i int) string { return string(t.Bytes(i)) }
 
 // Int returns an integer field.
 func (t Tuple) Int(i int) int64 {
-	if c := t.c; uint(i) < uint(c.n) {
+	if c := t.c; uint(i) < uint(c.n) && !t.returned() {
 		if v := c.b[c.at[i]:]; len(v) >= 8 {
 			if n, ok := wire.GetUint32((*[8]byte)(v)); ok {
 				return int64(n)
 			}
 		}
 	}
-	v := t.c.field(i)
+	v := t.field(i)
 	if v == nil {
 		return 0
 	}
@@ -141,7 +165,7 @@ func (t Tuple) Int(i int) int64 {
 
 // Uint returns an integer field that is not negative.
 func (t Tuple) Uint(i int) uint64 {
-	v := t.c.field(i)
+	v := t.field(i)
 	if v == nil {
 		return 0
 	}
@@ -155,7 +179,7 @@ func (t Tuple) Uint(i int) uint64 {
 
 // Float returns a floating-point or integer field. An integer beyond 2^53 is rounded.
 func (t Tuple) Float(i int) float64 {
-	v := t.c.field(i)
+	v := t.field(i)
 	if v == nil {
 		return 0
 	}
@@ -168,7 +192,7 @@ func (t Tuple) Float(i int) float64 {
 
 // Bool returns a boolean field.
 func (t Tuple) Bool(i int) bool {
-	v := t.c.field(i)
+	v := t.field(i)
 	if v == nil {
 		return false
 	}
@@ -180,7 +204,7 @@ func (t Tuple) Bool(i int) bool {
 
 // Time returns a timestamp field, in UTC.
 func (t Tuple) Time(i int) time.Time {
-	v := t.c.field(i)
+	v := t.field(i)
 	if v == nil {
 		return time.Time{}
 	}
@@ -193,13 +217,13 @@ func (t Tuple) Time(i int) time.Time {
 
 // IsNil reports whether a field is there and nil.
 func (t Tuple) IsNil(i int) bool {
-	v := t.c.field(i)
+	v := t.field(i)
 	return v != nil && v[0] == wire.Nil
 }
 
 // Raw returns the msgpack bytes of a field.
 func (t Tuple) Raw(i int) []byte {
-	v := t.c.field(i)
+	v := t.field(i)
 	if i+1 < t.c.n && v != nil {
 		n := t.c.at[i+1] - t.c.at[i]
 		return v[:n:n]
@@ -213,6 +237,9 @@ func (t Tuple) From(i int) []byte { return t.c.field(i) }
 
 // Encoded returns the msgpack bytes of the whole tuple.
 func (t Tuple) Encoded() []byte {
+	if t.expired() {
+		return nil
+	}
 	_, encoded := lane.CutKey(t.c.b[t.c.start:t.c.end:t.c.end])
 	return encoded
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/askback/askback/internal/task"
 	"github.com/askback/askback/msgid"
 )
 
@@ -22,7 +23,7 @@ func (c *Call) Stuck() string {
 	case c.Method == "":
 		return "has not ended"
 	case c.First == (msgid.ID{}):
-		return fmt.Sprintf("has not returned from %s for %d s", c.Method, int(c.For.Seconds()))
+		return fmt.Sprintf("has not returned from %s for %d s", c.Method, int(c.For.Seconds())) + c.remedy()
 	}
 	return fmt.Sprintf("has not returned from %s for %d s (it works on tuples %v to #%d)", c.Method, int(c.For.Seconds()), c.First, c.Last.Seq)
 }
@@ -33,9 +34,17 @@ func (c *Call) problem() string {
 	case c.Method == "":
 		return fmt.Sprintf("has been in a call of its operator, such as Commit or Snapshot, for %d s", int(c.For.Seconds()))
 	case c.First == (msgid.ID{}):
-		return fmt.Sprintf("has been in %s for %d s", c.Method, int(c.For.Seconds()))
+		return fmt.Sprintf("has been in %s for %d s", c.Method, int(c.For.Seconds())) + c.remedy()
 	}
 	return fmt.Sprintf("has been in %s for %d s, with tuples %v to #%d", c.Method, int(c.For.Seconds()), c.First, c.Last.Seq)
+}
+
+// remedy returns what follows the text about a long call; "" if none is known.
+func (c *Call) remedy() string {
+	if c.Method != "Next" {
+		return ""
+	}
+	return " (" + task.IdleRemedy + ")"
 }
 
 // Calling returns the running call of the task's operator.

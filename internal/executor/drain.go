@@ -80,7 +80,7 @@ func (e *Executor) Moving() (why string, own bool) {
 		return p.Text, p.WaitsFor == nil
 	}
 	if c := e.Calling(); c.Method != "" {
-		return fmt.Sprintf("task %v is in a call of %s", i.Alias, c.Method), true
+		return fmt.Sprintf("task %v is in a call of %s", i.Alias, c.Method) + c.remedy(), true
 	}
 	return fmt.Sprintf("task %v is %v, with %d bytes to process and %d that its targets have yet to make durable", i.Alias, i.State, i.Queued, i.Retained), false
 }

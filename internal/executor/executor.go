@@ -282,6 +282,7 @@ func (e *Executor) incarnate(ctx context.Context) (caughtUp bool, err error) {
 	calls, end := context.WithCancelCause(ctx)
 	defer end(nil)
 	in := &incarnation{task: cfg.Task, inbox: newInbox(), publish: e.publish, appended: e.appended, refusal: &e.refusal, activity: &e.activity, end: end, over: calls.Done()}
+	in.stuckAfter = e.opt.StuckAfter
 	in.gauge.linger, in.gauge.most = e.opt.Linger, cfg.Plan.MaxLinger
 	in.gauge.depth = depth(cfg.Task.Operator, map[*topology.Operator]int64{})
 	cfg.Wake, cfg.Load = in.inbox.wake, in.gauge.load

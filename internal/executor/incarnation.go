@@ -36,6 +36,8 @@ type incarnation struct {
 	timer    *time.Timer
 	alarm    alarm
 
+	stuckAfter time.Duration // see Options.StuckAfter
+
 	began     time.Time
 	now       time.Duration // since then, as of the last look at the clock
 	letters   []letter      // to use again
@@ -74,6 +76,9 @@ func (in *incarnation) start(ctx context.Context, t channel.Transport, w *checkp
 			in.appended(took)
 		})
 		in.loggers.Go(func() { in.log.run(ctx) })
+	}
+	if in.core.MayBlock() {
+		in.loggers.Go(func() { in.watchSpout(ctx) })
 	}
 	if in.sync != nil {
 		in.loggers.Go(func() { in.serveSyncs(ctx) })

@@ -76,7 +76,7 @@ func TestProblemNext(t *testing.T) {
 			p := h.problems()["numbers.0"]
 			return p != nil && strings.Contains(p.Text, "in Next") // and not a slow start
 		})
-		if p := h.problems()["numbers.0"]; p.Kind != health.Call || !regexp.MustCompile(`task numbers\.0 has been in Next for \d s$`).MatchString(p.Text) {
+		if p := h.problems()["numbers.0"]; p.Kind != health.Call || !regexp.MustCompile(`task numbers\.0 has been in Next for \d s \(.*spout\.ErrIdle\)$`).MatchString(p.Text) {
 			t.Errorf("%+v", p)
 		}
 	})

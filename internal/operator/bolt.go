@@ -95,6 +95,9 @@ func (x *Instance) Tick(ctx context.Context, now time.Time, out bolt.Emitter) er
 	return x.err
 }
 
+// TickAtEnd implements contract.EndTicker, for the writers.
+func (x *Instance) TickAtEnd(now time.Time) { x.lastTick = now }
+
 // Finish implements bolt.Finisher.
 func (x *Instance) Finish(ctx context.Context, out bolt.Emitter) error {
 	x.begin(ctx, out)
@@ -102,6 +105,11 @@ func (x *Instance) Finish(ctx context.Context, out bolt.Emitter) error {
 		x.at = &place{step: p.Name}
 		if p.Finish != nil {
 			p.Finish()
+		}
+		if w, ok := p.Writer.(bolt.Ticker); ok && p.Ticks && !x.lastTick.IsZero() && x.err == nil {
+			if err := w.Tick(ctx, x.lastTick, nil); err != nil {
+				return x.named(p, err)
+			}
 		}
 		if w, ok := p.Writer.(bolt.Finisher); ok && x.err == nil {
 			if err := w.Finish(ctx, nil); err != nil {

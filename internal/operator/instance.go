@@ -3,6 +3,7 @@ package operator
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/codec/lane"
@@ -70,6 +71,8 @@ type Instance struct {
 	panicked, advancing bool
 
 	unsent bool // see Irrevocable
+
+	lastTick time.Time // see TickAtEnd
 }
 
 var (

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/codec/loan"
 	"github.com/askback/askback/internal/connector/source/reading"
 	"github.com/askback/askback/internal/operator/contract"
 	"github.com/askback/askback/internal/stored"
@@ -25,6 +26,8 @@ type Reading struct {
 	Reject func(id string, raw []byte, cause error) (dead bool) // see reading.Steps
 
 	DeadLetters bool // likewise
+
+	Out *loan.Guard // of the function to which the reader passes its values
 
 	Records uint64 // that Read has passed to the steps
 }
@@ -83,7 +86,7 @@ func (r *reader) Next(ctx context.Context, out spout.Emitter) error {
 	if !Same(r.given, ctx) {
 		r.given, r.calls = ctx, reading.WithSteps(ctx, r.forSource())
 	}
-	err := r.Read(r.calls)
+	err := r.read(r.calls)
 	if r.small && err == io.EOF && r.release() {
 		err = nil // the end comes with the next call, for a call that emits is not the last one
 	}
@@ -175,6 +178,7 @@ func (r *reader) Open(ctx bolt.Context) error {
 			return err
 		}
 	}
+	r.watch(ctx)
 	r.can = reading.CapabilitiesOf(r.Reader)
 	return r.Prepare(ctx)
 }

@@ -138,7 +138,7 @@ func (l *loop) position() (text string) {
 // deliver begins the work on the delivered frame, with a cursor before its first item.
 func (l *loop) deliver(cur *tuple.Cursor) {
 	ch, f := l.cfg.Task.In[l.work.Input], &l.work.Frame
-	cur.Reset(f.Payload(), ch.Origin(f.First))
+	cur.Reset(l.lent(f.Payload()), ch.Origin(f.First))
 	if l.tracker != nil {
 		l.tracker.Deliver(ch.Number, f.Incarnation)
 	}

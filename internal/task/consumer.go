@@ -104,7 +104,7 @@ func (c *consumer) executeFrame() {
 		case batches != nil:
 			err = c.executeBatch(batches)
 		case plain:
-			err = b.Execute(c.ctx, t, outputs.main)
+			err = b.Execute(c.ctx, cur.Lend(), outputs.main)
 		case c.sink.group.sink != nil:
 			if err = c.executeGroup(); c.err != nil {
 				return
@@ -116,6 +116,7 @@ func (c *consumer) executeFrame() {
 			}
 			err = b.Execute(c.ctx, t, outputs.main)
 		}
+		cur.Return()
 		if err == nil {
 			err = outputs.err
 		}
@@ -233,6 +234,9 @@ func (c *consumer) frameDone() {
 
 func (c *consumer) finish() {
 	c.outputs.birth = 0
+	if !c.tickAtEnd() {
+		return
+	}
 	if b := c.op.finisher; b == nil || c.handled("finish", b.Finish(c.ctx, c.outputs.main)) {
 		c.end()
 	}

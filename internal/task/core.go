@@ -222,6 +222,8 @@ func (c *Core) Work() (busy bool) {
 	if c.suspended {
 		return c.snapshots.storeFile()
 	}
+	c.openEmitters()
+	defer c.shutEmitters()
 	if c.sink.heirs != nil && !c.phase.onProbation() {
 		c.takeOver()
 		if c.err != nil {

@@ -21,6 +21,7 @@ type stream struct {
 
 type route struct {
 	router   *topology.Router
+	keys     []int // see keyFields
 	outs     []*outputChannel
 	numbers  []int32 // of outs, for a sheaf: a look at the channel itself would miss the cache
 	grouping topology.Grouping

@@ -40,6 +40,7 @@ type loop struct {
 
 	op           resolved
 	work         recovery.Action // Deliver, Poll, RunTimer or Finish, until it is done
+	lends        bool            // user code has the emitters, which are shut between calls; see misuse.go
 	paused       bool            // a Deliver stands at a tuple that is to be tried again
 	suspended    bool            // the run waits for its targets; see portions.go
 	rest         func()          // may suspend it between two calls; may be nil
@@ -82,7 +83,7 @@ func (l *loop) drain() {
 	if len(l.events) == 0 {
 		return
 	}
-	if l.diskErr != nil {
+	if l.diskErr != nil || l.misused() {
 		l.fail(nil)
 	}
 	actions := actionLists.Get().(*recovery.Actions)
@@ -221,7 +222,11 @@ func (l *loop) fail(err error) {
 
 // stateFault returns the fault of the local disk that has made the state unusable, or nil. A map
 // panics at such a fault, and user code may have recovered. So nothing leaves the task without this check.
+// A misuse of a tuple or an emitter is such a fault too.
 func (l *loop) stateFault() error {
+	if l.misused() {
+		return l.misuse()
+	}
 	if l.diskErr == nil {
 		return nil
 	}

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"github.com/askback/askback/channel"
+	"github.com/askback/askback/internal/codec/loan"
 	"github.com/askback/askback/internal/recovery"
 	"github.com/askback/askback/internal/recovery/acker/tracking"
 	"github.com/askback/askback/internal/transport"
@@ -30,6 +31,9 @@ type outputs struct {
 	early    int // frames sealed before they were full, since the core has looked
 
 	sealedMarks uint64 // of all channels
+
+	lender loan.Lender
+	guard  loan.Guard // of all streams
 
 	sheaf    *transport.Sheaf     // nil unless there are many channels; see sheaf.go
 	builders []*transport.Builder // of the channels, for the sheaf
@@ -89,6 +93,7 @@ func newOutputs(cfg *Config, inc msgid.Incarnation, at []recovery.Position) *out
 		operator: t.Operator.Name, call: 1, most: cfg.MaxPayload - channel.HeaderSize, channels: make([]outputChannel, len(t.Out)),
 		undo: survivesErrors(t.Operator), resting: resting{demand: cfg.Demand, out: t.Out},
 	}
+	o.lender.Lenient, o.guard.Lender = !cfg.Rules.RefusesRisks(), &o.lender
 	for i, ch := range t.Out {
 		o.channels[i] = outputChannel{
 			number:  recovery.Output(i),
@@ -103,7 +108,7 @@ func newOutputs(cfg *Config, inc msgid.Incarnation, at []recovery.Position) *out
 		st.row = tuple.NewRow(s.Fields, st)
 		for _, edge := range s.Edges {
 			r := topology.NewRouter(edge, t)
-			rt := route{router: r, stateful: r.Stateful(), grouping: edge.Grouping}
+			rt := route{router: r, stateful: r.Stateful(), grouping: edge.Grouping, keys: keyFields(cfg, edge)}
 			for _, ch := range r.Outs() {
 				rt.outs = append(rt.outs, &o.channels[ch.Out])
 				rt.numbers = append(rt.numbers, int32(ch.Out))

@@ -45,6 +45,7 @@ func NewCore(ctx context.Context, cfg Config, history *checkpoint.History, env E
 	}
 	c.consumer.inheritPoison()
 	c.consumer.planUndo()
+	c.source.watchSpout()
 	c.startFlow()
 	c.startPortions()
 	restored = true
@@ -181,6 +182,9 @@ func (c *Core) makeOperator(ctx *taskContext) error {
 	op := c.cfg.Task.Operator
 	if c.op = newOperator(op); c.op.made == nil {
 		return fmt.Errorf("the factory of operator %q returned nil", op.Name)
+	}
+	if err := c.inspectOperator(); err != nil {
+		return err
 	}
 	if ctx.Muted() {
 		if err := c.op.mute(c.cfg.Task); err != nil {

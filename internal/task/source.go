@@ -1,6 +1,7 @@
 package task
 
 import (
+	"context"
 	"errors"
 	"io"
 	"sync/atomic"
@@ -38,6 +39,11 @@ type source struct {
 
 	share share
 	rate  rate
+
+	// See blocked.go.
+	nextCtx context.Context // of the calls of Next
+	nexts   uint64          // counts the beginnings and the ends of these, so it is odd during one
+	blocked blockWatch
 
 	// See release.go.
 	innermost reading.Capabilities // of the source within all wrappers, since the first snapshot
@@ -117,7 +123,9 @@ func (d *source) poll() bool {
 			d.consumed()
 			return n > 0
 		}
-		err := d.op.spout.Next(d.ctx, d.outputs.main)
+		d.nexts++
+		err := d.op.spout.Next(d.nextCtx, d.outputs.main)
+		d.nexts++
 		switch {
 		case err == nil:
 			err = d.outputs.err

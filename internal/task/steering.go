@@ -13,6 +13,11 @@ func (rt *route) pick(r *tuple.Row) (int, error) {
 	if by := rt.steering; by != nil && by.Key != 0 {
 		return by.Key.Target(len(rt.outs)), nil
 	}
+	if rt.keys != nil {
+		if err := rt.checkKey(r); err != nil {
+			return 0, err
+		}
+	}
 	return rt.router.Pick(r)
 }
 

@@ -3,6 +3,7 @@ package task
 import (
 	"time"
 
+	"github.com/askback/askback/internal/operator/contract"
 	"github.com/askback/askback/internal/recovery"
 )
 
@@ -19,6 +20,24 @@ func (d *timer) runTimer() {
 	if d.handled("tick", d.op.ticker.Tick(d.ctx, time.Unix(0, int64(d.work.Value)), d.outputs.main)) {
 		d.consumed()
 	}
+}
+
+// tickAtEnd gives an operator whose input has ended its last tick, and reports whether that has succeeded. The tick has
+// a time at which the next one could have come, so that a bolt which looks at the age of a batch lets go of it.
+func (l *loop) tickAtEnd() bool {
+	op := l.cfg.Task.Operator
+	if op.Tick == 0 || op.System || !l.cfg.Rules.TicksAtEnd() || l.op.typed != nil && !l.op.typed.TicksSink() {
+		return true
+	}
+	at := int64(l.recorded(recovery.DeterminantTime, uint64(l.cfg.Now().UnixNano()))) + int64(op.Tick)
+	if op.Aligned {
+		at -= at % int64(op.Tick)
+	}
+	if steps, ok := l.op.made.(contract.EndTicker); ok {
+		steps.TickAtEnd(time.Unix(0, at))
+		return true
+	}
+	return l.handled("tick", l.op.ticker.Tick(l.ctx, time.Unix(0, at), l.outputs.main))
 }
 
 // Greeting is the time of the run in which an operator learns of a deploy. It comes after the

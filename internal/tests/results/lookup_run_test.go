@@ -56,7 +56,10 @@ type lookupSink[T any] struct {
 	n      atomic.Int64
 }
 
-func (s *lookupSink[T]) New() stream.Writer[T]      { return s }
+// A lookupWriter is one incarnation of the sink's task.
+type lookupWriter[T any] struct{ *lookupSink[T] }
+
+func (s *lookupSink[T]) New() stream.Writer[T]      { return lookupWriter[T]{s} }
 func (s *lookupSink[T]) Prepare(bolt.Context) error { s.values = s.values[:0]; return nil }
 func (s *lookupSink[T]) Commit() error              { return nil }
 
