@@ -33,6 +33,7 @@ type follower struct {
 	reconnects uint64                // of the connection, when the reading began
 	subjects   map[string]revision   // nil: the reading begins again
 	at         uint64                // the last sequence number that was read
+	expected   uint64                // the last sequence number that was given to expect
 	newer      int                   // subjects that are too new for info to count them
 	auditAt    time.Time             // when the next audit is due
 }
@@ -56,8 +57,9 @@ func (f *follower) advance(ctx context.Context, messages, bytes int) (current bo
 	}
 	// A server that has restarted may have lost its last writes, and have given their numbers to others.
 	continues := f.subjects != nil && reconnects == f.reconnects
-	if !continues || !info.Created.Equal(f.info.Created) || info.State.LastSeq < f.at {
-		f.subjects, f.at, f.reconnects = map[string]revision{}, 0, reconnects
+	if !continues || !info.Created.Equal(f.info.Created) || info.State.LastSeq < max(f.at, f.expected) {
+		f.subjects, f.reconnects = map[string]revision{}, reconnects
+		f.at, f.expected = 0, 0
 		f.to.reset()
 	}
 	f.info, f.newer = info, 0
@@ -131,6 +133,13 @@ func (f *follower) take(ctx context.Context, m *jsapi.Message) error {
 	f.subjects[m.Subject] = revision{m.Seq, expiryOf(m)}
 	f.at = max(f.at, m.Seq)
 	return nil
+}
+
+// expect notes a message that the bucket has stored since the last advance, so that an audit misses it if it vanishes
+// before it is read.
+func (f *follower) expect(key string, seq uint64) {
+	f.subjects[f.bucket.subject(key)] = revision{seq: seq}
+	f.expected = max(f.expected, seq)
 }
 
 // expiryOf returns when the server removes a message by its own TTL, which is a duration or a number of seconds.

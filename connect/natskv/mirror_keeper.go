@@ -186,11 +186,22 @@ func (k *keeper) flush(ctx context.Context, holdsBack bool) error {
 		if err != nil || !conflicts {
 			return err
 		}
-		k.follower.auditAt = time.Time{} // the key may have vanished
-		if err := k.catchUp(ctx); err != nil {
+		if err := k.findChange(ctx); err != nil {
 			return err
 		}
 	}
+}
+
+// findChange learns why a write has met another revision. If no new message tells, the revision that the keeper knows
+// was removed or lost, and it reads all keys again.
+func (k *keeper) findChange(ctx context.Context) error {
+	before := k.follower.at
+	k.follower.auditAt = time.Time{} // the key may have vanished
+	if err := k.catchUp(ctx); err != nil || k.follower.at != before {
+		return err
+	}
+	k.follower.subjects = nil
+	return k.catchUp(ctx)
 }
 
 // dueWrites returns the pending writes that change the bucket, in their order.

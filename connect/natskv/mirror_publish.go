@@ -102,11 +102,12 @@ func (k *keeper) understand(w *write, answer *nats.Msg) (stored bool, _ error) {
 	if answer.Header.Get("Status") == "503" {
 		return false, errors.New("no server takes its writes")
 	}
-	err := jsapi.Decode(answer, new(jetstream.PubAck))
+	var ack jetstream.PubAck
+	err := jsapi.Decode(answer, &ack)
 	refusal, refused := errors.AsType[*jetstream.APIError](err)
 	switch {
 	case err == nil:
-		delete(k.pending, w.key)
+		k.noteStored(w, ack.Sequence)
 		return true, nil
 	case !refused:
 		return false, err
@@ -116,6 +117,14 @@ func (k *keeper) understand(w *write, answer *nats.Msg) (stored bool, _ error) {
 		return false, k.tooLarge(w, "the bucket's max_value_size")
 	}
 	return false, fmt.Errorf("it refuses a write; if it is full, raise its limits: %w", err)
+}
+
+// noteStored notes a write that the bucket has taken. The follower may never read it, since others can delete or purge
+// its key first, and that must count as a loss.
+func (k *keeper) noteStored(w *write, seq uint64) {
+	delete(k.pending, w.key)
+	k.held.keys[w.key] = holding{revision: seq, live: w.puts(), own: true, serial: w.serial, sum: sumOf(w.value)}
+	k.follower.expect(w.key, seq)
 }
 
 func (k *keeper) tooLarge(w *write, limit string) error {
