@@ -61,6 +61,7 @@ type consumer struct {
 	awaited     uint64 // a message that the leader has and that was not delivered
 	awaitedAt   time.Time
 	endings     endings
+	cancels     bool // Purge would cancel the schedules that it selects
 
 	onDisk  bool      // see mayHideDamage
 	backlog bool      // it has no filters only because it began with a backlog; see damage.go
@@ -80,6 +81,7 @@ func (r *reader) consume(ctx context.Context, info *jetstream.StreamInfo, caught
 		sparse: mirror != nil && (mirror.FilterSubject != "" || len(mirror.SubjectTransforms) > 0),
 	}
 	c.endings.possible = info.Config.AllowMsgSchedules && r.rules.KnowsSchedules() && !r.gaps
+	c.cancels = info.Config.AllowMsgSchedules && r.rules.KnowsSchedules() && r.purges
 	c.onDisk = r.mayHideDamage(info)
 	c.backlog = c.onDisk && !caughtUp && r.next <= info.State.LastSeq && r.filterable(info)
 	c.current, c.goal, c.goalAt = r.looked, info.State.LastSeq, r.looked
@@ -267,6 +269,9 @@ func (c *consumer) take(ctx context.Context, m *nats.Msg) error {
 		if err := c.jump(ctx, seq-1); err != nil {
 			return err
 		}
+	}
+	if err := c.spareSchedule(m, seq); err != nil {
+		return err
 	}
 	c.seen = seq
 	if seq > c.span.witness.seq {

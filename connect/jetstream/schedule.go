@@ -3,6 +3,7 @@ package jetstream
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/nats-io/nats.go"
@@ -24,6 +25,18 @@ const (
 // wasScheduled reports whether the server has published a message for a schedule. It removes the id of such a one.
 func wasScheduled(h nats.Header) bool {
 	return h.Get(schedulerHeader) != "" && h.Get(nats.MsgIdHdr) == ""
+}
+
+// spareSchedule keeps the position before a schedule that Purge would remove, perhaps before it is due.
+func (c *consumer) spareSchedule(m *nats.Msg, seq uint64) error {
+	if !c.cancels || m.Header.Get(scheduleHeader) == "" || !c.selects(m.Subject) {
+		return nil
+	}
+	if c.ends && seq > c.span.end {
+		return nil
+	}
+	return fmt.Errorf("%w: message %d of stream %s is a schedule, which Purge would cancel: leave out Purge, "+
+		"or give Subjects that select no schedules", ErrUnfit, seq, c.stream)
 }
 
 // endings are the messages ahead of a consumer that have ended a schedule.

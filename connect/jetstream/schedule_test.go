@@ -3,6 +3,7 @@ package jetstream
 import (
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"testing"
 	"time"
@@ -58,6 +59,23 @@ func TestHolesOfSchedules(t *testing.T) {
 				g.Errorf("%d messages %.20q: %v", len(got), got, err)
 			case also != "nothing" && (!errors.As(err, new(*MissingError)) || !strings.Contains(err.Error(), "schedules")):
 				g.Errorf("error %v", err)
+			}
+		})
+	}
+}
+
+func TestPurgeCancelsNoSchedule(t *testing.T) {
+	for filter, want := range map[string]error{"out.>": ErrUnfit, "out.a": io.EOF} {
+		onStage(t, filter, allowSchedules, func(g *stage) {
+			g.schedule("pending", time.Hour)
+			must.Get(g.js.Publish(g.Context(), "out.a", nil))
+			r := begun(g.T, Messages(g.config.Conn, "out").Subjects(filter).Purge().Ends())
+			err := spout.ErrIdle
+			for ; err == nil || errors.Is(err, spout.ErrIdle); time.Sleep(time.Millisecond) {
+				err = r.Next(g.Context(), func(Message) {})
+			}
+			if !errors.Is(err, want) {
+				g.Errorf("error %v, want %v", err, want)
 			}
 		})
 	}

@@ -134,6 +134,7 @@ func (s *Source[R]) Lines() *Source[R] { s.lines = true; return s }
 // stream is emptied by its own limits only, and is full, or forgets messages that were not read. The messages go some minutes after they were read, on a server that syncs its disk
 // late. One task reads then, which must be the stream's only reader. It needs a strategy that keeps a log of spouts: none is refused.
 // The user must be allowed to publish to $JS.API.STREAM.PURGE and the stream's name.
+// Purge would cancel a schedule among the subjects that are read, so the source fails with ErrUnfit when it meets one.
 func (s *Source[R]) Purge() *Source[R] { s.purges = true; return s }
 
 // Verify implements bolt.Verifier.
