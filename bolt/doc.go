@@ -61,7 +61,8 @@
 // a call has opened a handle and has set a flag or made a map beside it: open handles in Prepare.
 //
 // A later program may add and remove fields, and change the types of numbers whose values fit. Its restore fails if a
-// saved field has another type, if one is gone while another is new, or if a changed slice begins with another length.
+// saved field has another type, if one is gone while another is new, or if Prepare gives a changed slice another
+// length than before. What a call has made comes back as it was, even if a setting that gave it its size has changed.
 //
 // Under an error policy the fields are copied before each call, so that a failed one can be undone. Beyond some 500
 // values, each failure restarts the task instead.

@@ -14,6 +14,9 @@ func (t *Table) isFields() bool { return t.Name == Fields }
 
 // fieldsTitle names that table in a sentence.
 func (t *Table) fieldsTitle() string {
+	if len(t.Fields) == 0 {
+		return "the state in plain fields"
+	}
 	return "the state in plain fields (" + strings.Join(t.Fields, ", ") + ")"
 }
 
