@@ -35,10 +35,11 @@ func (t *twin) follow(outs []*topology.Channel, item []byte) (int, error) {
 	return 0, fmt.Errorf("it emits %x to %s, of which no task has got that next", item, outs[0].Target.Operator.Name)
 }
 
-// gotBy returns the tuples that the target of a channel has consumed, by their number less one.
+// gotBy returns the tuples of a channel's stream that its target has consumed, by their number less one.
 func (w *World) gotBy(ch *topology.Channel) (got [][]byte) {
+	first := firstBetween(ch)
 	for _, m := range historyOf(w.slots[ch.Target.Number].current) {
-		if m.kind == tupleMoment && m.port == ch.In {
+		if m.kind == tupleMoment && m.port == first.In && m.value == streamMark(first.ID.Stream, ch.ID.Stream) {
 			got = append(got, make([][]byte, int(m.seq)-len(got))...) // between tuples are watermarks
 			got[m.seq-1] = m.data
 		}

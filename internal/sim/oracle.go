@@ -402,7 +402,7 @@ func (w *World) newTwin(t *topology.Task, items [][][]byte) *twin {
 		if ch.Edge.Stream.Name != topology.DeadStream {
 			items[ch.Number] = [][]byte{}
 			if ch.Edge.Grouping == topology.LocalOrShuffle {
-				x.got[ch.Number] = w.gotBy(firstBetween(ch))
+				x.got[ch.Number] = w.gotBy(ch)
 			}
 		}
 	}

@@ -158,7 +158,8 @@ func changeState(h *checkpoint.History, change func(s *state.Store)) {
 }
 
 // changeCore changes the core's part of the snapshots: two counts of tuples given up, which stand
-// behind the version, the counts of marks, the description and the byte of the rules, and what follows them.
+// behind the version, the counts of marks, the description, the byte of the rules and the plain fields,
+// and what follows them.
 func changeCore(h *checkpoint.History, change func(counts, more []byte) []byte) {
 	h.Chain = slices.Clone(h.Chain)
 	for i, snapshot := range h.Chain {
@@ -171,7 +172,8 @@ func changeCore(h *checkpoint.History, change func(counts, more []byte) []byte) 
 			return at
 		}
 		_, after := cut(own[behind(1, 3):])
-		counts := len(own) - len(after) + 1
+		_, after = cut(after[1:])
+		counts := len(own) - len(after)
 		at := behind(counts, 2)
 		changed := slices.Concat(own[:counts], change(own[counts:at], own[at:]))
 		h.Chain[i] = append(appendPart(nil, changed), rest...)
