@@ -25,7 +25,6 @@ import (
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/strategy"
-	"github.com/askback/askback/stream"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
 )
@@ -297,12 +296,6 @@ func TestPage(t *testing.T) {
 		t.Error(err)
 	}
 }
-
-// drop is a sink that keeps nothing.
-type drop[T any] struct{}
-
-func (drop[T]) New() stream.Writer[T]          { return drop[T]{} }
-func (drop[T]) Write(context.Context, T) error { return nil }
 
 // A task of a run that has ended consumes again what it consumed.
 func TestReplay(t *testing.T) {

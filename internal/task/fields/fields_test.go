@@ -81,6 +81,12 @@ type window struct {
 	log   *log.Logger
 }
 
+func (w *window) moveTo(head int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.head = head
+}
+
 type base struct{ calls uint8 }
 
 // habits has the fields that users write.
@@ -141,7 +147,7 @@ func (h *habits) execute(n int) {
 	h.words = append(h.words[:min(len(h.words), n%5)], word)
 	h.seeded = append(h.seeded, word)
 	h.last, h.mean = time.Unix(int64(n), 0).UTC(), (h.mean+float64(n))/2
-	h.window.head = n % 3
+	h.window.moveTo(n % 3)
 	h.window.slots[word] = append(h.window.slots[word], int64(n))
 	h.windows[n%2] = &window{head: n, log: h.log}
 	h.collect(word, n)
