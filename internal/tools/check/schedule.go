@@ -74,5 +74,6 @@ var bulky = []string{
 	"TestDropCoversLargeRecords", "TestFollowLongCell", "TestLongRecords", "TestReadAllocatesNothingForARecord",
 	"TestPushOf22MB", "TestPack", "TestLargeRestore", "TestUnfinishedConnectionsMemory", "TestLongValues",
 	"TestArchivesAreResumed", "TestFollowReports", "TestNumberedFilesKeepTheOrder", "TestMirrorReconciles",
-	"TestKillsWithinACall", "TestOneDamagedReplica", "TestFilePowerCutAnywhere",
+	"TestKillsWithinACall", "TestOneDamagedReplica", "TestFilePowerCutAnywhere", "TestBacklogSplitsNoTrace",
+	"TestSinkConformsOnFake/bad_value",
 }
