@@ -3,6 +3,7 @@ package usercode
 import (
 	"cmp"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/askback/askback/bolt"
@@ -41,7 +42,14 @@ func OfUser(v any) bool {
 		t = pointee(t.Field(0).Type)
 	}
 	dir, ours := strings.CutPrefix(t.PkgPath(), "github.com/askback/askback/")
-	return !ours || strings.HasSuffix(dir, "_test") || strings.HasPrefix(dir, "examples/")
+	top, _, _ := strings.Cut(dir, "/")
+	return !ours || strings.HasSuffix(dir, "_test") || !slices.Contains(libraryFolders, top)
+}
+
+// libraryFolders are the module's own. Any other folder of a checkout holds a program, such as an example or a user's.
+var libraryFolders = []string{
+	"backtrack", "bench", "bolt", "channel", "cli", "cmd", "connect", "decimal", "faults", "format", "internal",
+	"msgid", "spout", "state", "strategy", "stream", "table", "tools", "topology", "tuple",
 }
 
 // IsSource reports whether a value is a spout or a reader of the program.
