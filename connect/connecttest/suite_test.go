@@ -52,7 +52,9 @@ func TestBrokenConnectors(t *testing.T) {
 		{"source ends silently", src(endsSilently, false), "damage", 0, "neither an error nor a problem"},
 		{"source takes an outage for the end", src(outageIsEnd, false), "outage", 0, "ended without an error"},
 		{"source fails in an outage", src(outageIsFailure, false), "outage", 0, "bolt.Outage"},
-		{"source blames a record", src(outageIsBadRecord, false), "outage", 0, "has no bad record"},
+		{"live source blames a record", src(outageIsBadRecord, true), "outage", 0, "has no bad record"},
+		// A bounded source is restored in the outage, so it may blame a record that it has emitted before.
+		{"source blames a record", src(outageIsBadRecord, false), "outage", 0, "has no bad record|same values"},
 		{"source skips a bad record", src(skipsBadRecord, true), "bad_records", 0, "Batch.Reject"},
 		{"source shows the secret", src(showsSecret, false), "bad_login", 0, "the secret is in"},
 		{"source leaves a goroutine", src(leaksGoroutine, false), "goroutines", time.Millisecond, `(?s)goroutines are left.*client\).Open`},
