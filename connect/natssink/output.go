@@ -75,7 +75,7 @@ func copyHeader(h nats.Header) (nats.Header, error) {
 	for name, values := range h {
 		if name == "" || strings.ContainsFunc(name, notInName) {
 			return nil, errors.New("natssink: the name of a header is invalid: " +
-				"want letters, digits and characters such as - _ and .")
+				"want letters, digits, hyphens, underscores or dots")
 		}
 		if slices.ContainsFunc(values, hasLineBreak) { // the client would replace it
 			return nil, errors.New("natssink: the value of a header has a line break: escape it")
