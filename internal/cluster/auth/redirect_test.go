@@ -29,7 +29,7 @@ func redirect(t *testing.T, y *yard, replicas int) {
 	setup(t, nimbus, replicas)
 	logOf(t, nimbus, words)
 	logOf(t, nimbus, other)
-	leader, err := natscluster.Campaign(t.Context(), nimbus.Conn, p, "n1", timeout)
+	leader, err := natscluster.NewCandidate(nimbus.Conn, p, "n1", timeout).Campaign(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

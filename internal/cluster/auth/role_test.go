@@ -144,7 +144,7 @@ func TestSupervisorReads(t *testing.T) {
 	if err := natscluster.Setup(t.Context(), nimbus.Conn, p, 1); err != nil {
 		t.Fatal(err)
 	}
-	leader, err := natscluster.Campaign(t.Context(), nimbus.Conn, p, "n1", timeout)
+	leader, err := natscluster.NewCandidate(nimbus.Conn, p, "n1", timeout).Campaign(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -174,7 +174,7 @@ func TestSupervisorReads(t *testing.T) {
 	}
 	short, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
-	if l, err := natscluster.Campaign(short, host.Conn, p, "host-1", 0); err == nil {
+	if l, err := natscluster.NewCandidate(host.Conn, p, "host-1", 0).Campaign(short); err == nil {
 		l.Close()
 		t.Error("a supervisor leads")
 	} else if errors.Is(err, cluster.ErrDeposed) {

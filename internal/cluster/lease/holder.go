@@ -63,9 +63,6 @@ func (h *Holder) holdUntil(end time.Time) {
 // again has the lease renewed again soon.
 func (h *Holder) again(now time.Time) { h.next, h.at = Wait, now.Add(h.every()/10) }
 
-// TTL returns that of the lease.
-func (h *Holder) TTL() time.Duration { return h.claim.TTL }
-
 // Err returns why the leadership is over; nil before that.
 func (h *Holder) Err() error { return h.err }
 

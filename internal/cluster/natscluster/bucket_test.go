@@ -80,7 +80,7 @@ func limit(t *testing.T) context.Context {
 
 func lead(t *testing.T, nc *nats.Conn, name string, ttl time.Duration) *Leadership {
 	t.Helper()
-	l, err := Campaign(limit(t), nc, prefix, name, ttl)
+	l, err := NewCandidate(nc, prefix, name, ttl).Campaign(limit(t))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,7 +15,7 @@ import (
 
 // A nimbus leads, and writes its decisions; a supervisor receives them. Then another takes over: the first can write
 // nothing more.
-func ExampleCampaign() {
+func ExampleCandidate_Campaign() {
 	server, err := embed.Start(embed.Options{})
 	if err != nil {
 		log.Fatal(err)
@@ -31,7 +31,7 @@ func ExampleCampaign() {
 	if err := natscluster.Setup(ctx, nc, natscluster.DefaultPrefix, 0); err != nil {
 		log.Fatal(err)
 	}
-	first, err := natscluster.Campaign(ctx, nc, natscluster.DefaultPrefix, "nimbus-1", 0)
+	first, err := natscluster.NewCandidate(nc, natscluster.DefaultPrefix, "nimbus-1", 0).Campaign(ctx)
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -49,7 +49,7 @@ func ExampleCampaign() {
 	}
 
 	_ = first.Close()
-	second, err := natscluster.Campaign(ctx, nc, natscluster.DefaultPrefix, "nimbus-2", 0)
+	second, err := natscluster.NewCandidate(nc, natscluster.DefaultPrefix, "nimbus-2", 0).Campaign(ctx)
 	if err != nil {
 		log.Fatal(err)
 	}

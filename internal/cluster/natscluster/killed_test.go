@@ -47,7 +47,7 @@ func leadAndWrite(url string) error {
 	}
 	var l *Leadership
 	for wrote := false; !wrote; { // a busy machine may end so short a lease before the first write
-		if l, err = Campaign(context.Background(), nc, prefix, "paused", shortTTL); err != nil {
+		if l, err = NewCandidate(nc, prefix, "paused", shortTTL).Campaign(context.Background()); err != nil {
 			return err
 		}
 		_, err = l.PutRecord(context.Background(), record("x", 0))
@@ -224,7 +224,7 @@ func TestMemberKilled(t *testing.T) {
 		began := time.Now()
 		for ctx := limit(t); ; { // as a nimbus does
 			if l.Err() != nil {
-				next, err := Campaign(ctx, nc, prefix, "a", 0)
+				next, err := NewCandidate(nc, prefix, "a", 0).Campaign(ctx)
 				if errors.Is(err, ErrNoLeader) && ctx.Err() == nil { // NATS needs a second election
 					continue
 				}

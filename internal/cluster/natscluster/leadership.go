@@ -55,12 +55,10 @@ func newLeadership(b *Bucket, h *lease.Holder) *Leadership {
 	return l
 }
 
-func (l *Leadership) start() { l.renewing.Go(l.keep) }
+func (l *Leadership) start(p *pace) { l.renewing.Go(func() { l.keep(p) }) }
 
 // keep renews the lease until a renewal is late, or the leadership ends otherwise.
-func (l *Leadership) keep() {
-	pace := newPace(l.Bucket, l.holder.TTL())
-	defer pace.rest()
+func (l *Leadership) keep(pace *pace) {
 	for l.ctx.Err() == nil {
 		s := l.holder.Next(time.Now())
 		ctx, cancel := context.WithDeadline(l.ctx, s.At)
@@ -76,7 +74,7 @@ func (l *Leadership) keep() {
 			v.Revision, err = l.writeLease(ctx, s)
 			l.holder.LeaseWritten(time.Now(), sent, v.Revision, err)
 			l.full.Store(l.holder.Full())
-			pace.note(sent, err)
+			pace.noteWrite(sent, err)
 		case lease.ReadLease:
 			v, err = l.value(ctx, leaseKey)
 			l.holder.LeaseRead(time.Now(), v, err)

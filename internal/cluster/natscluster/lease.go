@@ -25,12 +25,27 @@ const LeaseTTL = 2 * time.Second
 // LeaseChanged is the subject on which each write of the lease is announced.
 func (p Subjects) LeaseChanged() string { return p.Changed(leaseKey) }
 
+// A Candidate is a nimbus that wants to lead. It remembers from term to term which NATS servers were slow.
+type Candidate struct {
+	nc       *nats.Conn
+	subjects Subjects
+	name     string
+	ttl      time.Duration
+	pace     *pace
+}
+
+// NewCandidate returns a candidate for a lease that lasts for a TTL; 0 is LeaseTTL. It ends with its connection.
+func NewCandidate(nc *nats.Conn, p Subjects, name string, ttl time.Duration) *Candidate {
+	ttl = cmp.Or(ttl, LeaseTTL)
+	return &Candidate{nc: nc, subjects: p, name: name, ttl: ttl, pace: newPace(OpenReader(nc, p), ttl)}
+}
+
 // Campaign waits until it holds the lease, then takes over: it writes the next epoch, and returns the Leadership of it.
 // It goes on through losses of the connection until ctx ends. It ends with ErrNotSetUp if there is no bucket, or not any
-// more: call Setup and try again; with cluster.ErrFull if the store has no room for the lease; and with ErrNoLeader. A TTL of 0 is
-// LeaseTTL. Package lease decides.
-func Campaign(ctx context.Context, nc *nats.Conn, p Subjects, name string, ttl time.Duration) (*Leadership, error) {
-	ttl = cmp.Or(ttl, LeaseTTL)
+// more: call Setup and try again; with cluster.ErrFull if the store has no room for the lease; and with ErrNoLeader.
+// Close a Leadership before the next Campaign. Package lease decides.
+func (n *Candidate) Campaign(ctx context.Context) (*Leadership, error) {
+	nc, p, name, ttl, pace := n.nc, n.subjects, n.name, n.ttl, n.pace
 	if err := cluster.CheckName("nimbus", name, msgid.MaxName); err != nil {
 		return nil, err
 	}
@@ -45,15 +60,14 @@ func Campaign(ctx context.Context, nc *nats.Conn, p Subjects, name string, ttl t
 	defer func() { _ = sub.Unsubscribe() }()
 	b := OpenReader(nc, p)
 	b.patience = max(tryTimeout, ttl/2)
-	pace := newPace(b, ttl)
-	defer pace.rest()
+	began := time.Now()
 	c := lease.NewCandidate(lease.Claim{Name: name, Nonce: rand.Text(), TTL: ttl})
 	var unwritten time.Time // since when no write has been answered: a stream that has met a write error answers reads only
 	for {
 		switch s := c.Next(time.Now()); s.Request {
 		case lease.Over:
 			l := newLeadership(b, c.Holder())
-			l.start()
+			l.start(pace)
 			return l, nil
 		case lease.Wait:
 			if err == nil { // another candidate holds the lease, so it can be written
@@ -63,23 +77,26 @@ func Campaign(ctx context.Context, nc *nats.Conn, p Subjects, name string, ttl t
 		default:
 			sent := time.Now()
 			err = b.campaign(ctx, c, s)
-			pace.note(sent, err)
 			if s.Request == lease.WriteLease || s.Request == lease.WriteEpoch {
+				pace.noteWrite(sent, err)
 				switch {
 				case !errors.Is(err, cluster.ErrUnknown):
 					unwritten = time.Time{}
 				case unwritten.IsZero():
 					unwritten = sent
 				}
+			} else {
+				pace.noteRead(sent, err)
 			}
 		}
 		if routine.Ready(wake) {
 			c.Wake()
 		}
+		silent := min(pace.silent(), time.Since(began))
 		switch {
 		case jsapi.Closed(err), errors.Is(err, ErrNotSetUp), errors.Is(err, cluster.ErrFull):
 			return nil, fmt.Errorf("campaign: %w", err)
-		case max(pace.silent(), since(unwritten)) > max(silentFor, 4*ttl) && errors.Is(err, cluster.ErrUnknown):
+		case max(silent, since(unwritten)) > max(silentFor, 4*ttl) && errors.Is(err, cluster.ErrUnknown):
 			return nil, fmt.Errorf("campaign: %w: %w", ErrNoLeader, err)
 		case ctx.Err() != nil:
 			return nil, fmt.Errorf("campaign: %w", context.Cause(ctx))

@@ -38,7 +38,7 @@ func TestOneLeads(t *testing.T) {
 		var all sync.WaitGroup
 		for i := range 5 {
 			all.Go(func() {
-				l, err := Campaign(ctx, nc, prefix, fmt.Sprint("n", i), longTTL)
+				l, err := NewCandidate(nc, prefix, fmt.Sprint("n", i), longTTL).Campaign(ctx)
 				if err != nil {
 					t.Error(err)
 					return
@@ -76,7 +76,7 @@ func TestLeaseIsRenewed(t *testing.T) {
 		l := lead(t, nc, "a", renewedTTL)
 		ctx, cancel := context.WithTimeout(limit(t), renewedTTL*3/2)
 		defer cancel()
-		if next, err := Campaign(ctx, nc, prefix, "b", renewedTTL); err == nil {
+		if next, err := NewCandidate(nc, prefix, "b", renewedTTL).Campaign(ctx); err == nil {
 			_ = next.Close()
 			t.Error("two lead")
 		} else if !errors.Is(err, context.DeadlineExceeded) {
@@ -135,7 +135,7 @@ func TestCannotRenew(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer own.Close()
-		l, err := Campaign(limit(t), own, prefix, "a", shortTTL)
+		l, err := NewCandidate(own, prefix, "a", shortTTL).Campaign(limit(t))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -199,10 +199,10 @@ func TestCampaignWithoutBucket(t *testing.T) {
 			time.Sleep(shortTTL / 2)
 			_ = deleteBucket(nc)
 		}()
-		if _, err := Campaign(limit(t), nc, prefix, "b", shortTTL); !errors.Is(err, ErrNotSetUp) {
+		if _, err := NewCandidate(nc, prefix, "b", shortTTL).Campaign(limit(t)); !errors.Is(err, ErrNotSetUp) {
 			t.Errorf("%v, want ErrNotSetUp", err)
 		}
-		if _, err := Campaign(limit(t), nc, prefix, "b c", 0); !errors.Is(err, cluster.ErrName) {
+		if _, err := NewCandidate(nc, prefix, "b c", 0).Campaign(limit(t)); !errors.Is(err, cluster.ErrName) {
 			t.Errorf("%v, want ErrName", err)
 		}
 		ctx, cancel := context.WithTimeout(limit(t), 10*time.Millisecond)
@@ -211,7 +211,7 @@ func TestCampaignWithoutBucket(t *testing.T) {
 			t.Fatal(err)
 		}
 		lead(t, nc, "c", 0)
-		if _, err := Campaign(ctx, nc, prefix, "b", 0); !errors.Is(err, context.DeadlineExceeded) {
+		if _, err := NewCandidate(nc, prefix, "b", 0).Campaign(ctx); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("%v, want the context's error", err)
 		}
 	})
@@ -244,7 +244,8 @@ func TestCampaignWithoutWrites(t *testing.T) {
 		if err := Setup(limit(t), connect("writer"), prefix, 0); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := Campaign(limit(t), connect("reader"), prefix, "a", shortTTL); !errors.Is(err, ErrNoLeader) {
+		reader := NewCandidate(connect("reader"), prefix, "a", shortTTL)
+		if _, err := reader.Campaign(limit(t)); !errors.Is(err, ErrNoLeader) {
 			t.Errorf("%v, want ErrNoLeader", err)
 		}
 	})

@@ -17,9 +17,12 @@ import (
 // or full stays the leader of a stream as long as the others receive its heartbeats. One goroutine uses a pace.
 //
 // After a late answer it requests the route. If a later request is late too, one of the two servers of that route is slow.
+// A pace outlasts campaigns and terms, since a slow server can end each of them before that is known.
 type pace struct {
 	b     *Bucket
 	limit time.Duration // an answer that takes longer is late
+
+	lateWrite time.Time // when the last write was found to be late
 
 	since time.Time             // when the first of the late requests in a row was sent; zero: the last answer was in time
 	sub   *nats.Subscription    // for routes, while answers are late
@@ -39,17 +42,44 @@ type route struct {
 const (
 	maxPaceWait = time.Minute
 	noRouteFor  = 12 // limits without a route, after which the own server is taken to be cut off
+	noWriteFor  = 24 // limits without a late write, after which a read in time ends a row of late answers
+	firstWait   = 3  // limits between the first two remedies
 )
 
 func newPace(b *Bucket, ttl time.Duration) *pace {
-	return &pace{b: b, limit: ttl / 6, wait: ttl / 2}
+	return &pace{b: b, limit: ttl / 6}
 }
 
-// note notes the outcome of a request that was sent at a moment.
-func (p *pace) note(sent time.Time, err error) {
-	if !errors.Is(err, cluster.ErrUnknown) && time.Since(sent) <= p.limit {
+// noteWrite notes the outcome of a write that was sent at a moment.
+func (p *pace) noteWrite(sent time.Time, err error) {
+	if !p.late(sent, err) {
 		p.rest()
 		return
+	}
+	p.lateWrite = time.Now()
+	p.noteLate(sent)
+}
+
+// noteRead notes the outcome of a read. One that is in time says nothing about writes: a leader that is far from its
+// followers answers its own clients' reads at once.
+func (p *pace) noteRead(sent time.Time, err error) {
+	switch {
+	case p.late(sent, err):
+		p.noteLate(sent)
+	case time.Since(p.lateWrite) > noWriteFor*p.limit:
+		p.rest()
+	}
+}
+
+func (p *pace) late(sent time.Time, err error) bool {
+	return errors.Is(err, cluster.ErrUnknown) || time.Since(sent) > p.limit
+}
+
+// noteLate takes the next step towards a remedy.
+func (p *pace) noteLate(sent time.Time) {
+	if time.Since(p.next) > maxPaceWait { // the trouble that the last remedies were for is over
+		p.tried = route{}
+		p.wait = firstWait * p.limit
 	}
 	if p.since.IsZero() {
 		p.since = sent
@@ -70,9 +100,10 @@ func (p *pace) note(sent time.Time, err error) {
 	}
 }
 
-// rest ends a row of late answers. The user of a pace calls it at the end, too.
+// rest ends a row of late answers.
 func (p *pace) rest() {
 	p.since = time.Time{}
+	p.lateWrite = time.Time{}
 	p.forgetRoute()
 }
 

@@ -83,7 +83,7 @@ func TestBucketsOfOtherFormats(t *testing.T) {
 func TestBucketStampedWhileStandingBy(t *testing.T) {
 	natstest.Bubble(t, func(t *testing.T) {
 		s, ctx := newSite(t), t.Context()
-		leader := must.Get(natscluster.Campaign(ctx, s.nc, s.p, "later", time.Second))
+		leader := must.Get(natscluster.NewCandidate(s.nc, s.p, "later", time.Second).Campaign(ctx))
 		running, stop := context.WithTimeout(ctx, time.Minute)
 		defer stop()
 		n := must.Get(nimbus.New(nimbus.Config{Connection: s.connection(), Name: "a"}))

@@ -72,12 +72,13 @@ func (n *Nimbus) Run(ctx context.Context) error {
 	var said complaint
 	endRefusal := func() {}
 	defer func() { endRefusal() }()
+	candidate := natscluster.NewCandidate(nc, n.subjects, n.cfg.Name, n.cfg.Lease)
 	awaitElection(ctx, js)
 	for ctx.Err() == nil {
 		if err := natscheck.Bypass(nc); err != nil {
 			return err
 		}
-		err := n.lead(ctx, nc, js, events, endRefusal)
+		err := n.lead(ctx, nc, js, candidate, events, endRefusal)
 		if err == nil || ctx.Err() != nil {
 			continue
 		}
@@ -185,14 +186,15 @@ func (n *Nimbus) checkStamp(ctx context.Context, js jetstream.JetStream) error {
 }
 
 // lead waits for the lease, and leads until its term ends. It calls onLease when it has that.
-func (n *Nimbus) lead(ctx context.Context, nc *nats.Conn, js jetstream.JetStream, events *natscluster.EventQueue, onLease func()) error {
+func (n *Nimbus) lead(ctx context.Context, nc *nats.Conn, js jetstream.JetStream, candidate *natscluster.Candidate,
+	events *natscluster.EventQueue, onLease func()) error {
 	if err := n.setUp(ctx, nc); err != nil {
 		return err
 	}
 	if leader, _, _ := n.leader(ctx); leader != "" && leader != n.cfg.Name { // lest one that only waits seem to hang
 		n.log.Info("standing by: another nimbus leads, and this one takes over when that ends", zap.String("leader", leader))
 	}
-	won, err := natscluster.Campaign(ctx, nc, n.subjects, n.cfg.Name, n.cfg.Lease)
+	won, err := candidate.Campaign(ctx)
 	if err != nil {
 		return err
 	}

@@ -98,7 +98,8 @@ func newSite(t *testing.T) *site {
 		t.Fatal(err)
 	}
 	t.Cleanup(s.nc.Close)
-	if s.leader, err = natscluster.Campaign(t.Context(), s.nc, s.p, "nimbus", time.Minute); err != nil { // nothing campaigns again if a stall ends the lease
+	// The lease is long, since nothing campaigns again if a stall ends it.
+	if s.leader, err = natscluster.NewCandidate(s.nc, s.p, "nimbus", time.Minute).Campaign(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = s.leader.Close() })
