@@ -23,17 +23,7 @@ func TestSlowServer(t *testing.T) {
 	s.nimbus("n-2", nil)
 	s.submit("words")
 	stream := "KV_" + s.p.Bucket()
-	s.until("the slow server leads the bucket's stream", func() bool {
-		leads := servers.Leader(stream) == 0
-		if !leads {
-			_, err := s.nc.Request("$JS.API.STREAM.LEADER.STEPDOWN."+stream, []byte(`{"placement":{"preferred":"s0"}}`), timeout)
-			if err != nil {
-				t.Fatal(err)
-			}
-			time.Sleep(100 * time.Millisecond)
-		}
-		return leads
-	})
+	servers.Lead(s.nc, stream, 0)
 	before, err := s.list()
 	if err != nil {
 		t.Fatal(err)
