@@ -62,7 +62,9 @@
 //
 // A later program may add and remove fields, and change the types of numbers whose values fit. Its restore fails if a
 // saved field has another type, if one is gone while another is new, or if Prepare gives a changed slice another
-// length than before. What a call has made comes back as it was, even if a setting that gave it its size has changed.
+// length than before. It also fails if a setting has changed that calls have made values from: slices that all have
+// its value as their length and capacity, or structs that all hold its value in a field of its name. Tag the setting as
+// transient if your code copes with the old values.
 //
 // Under an error policy the fields are copied before each call, so that a failed one can be undone. Beyond some 500
 // values, each failure restarts the task instead.

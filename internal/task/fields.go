@@ -53,7 +53,7 @@ func (l *loop) findShared() {
 			users[step] = user
 		}
 	})
-	l.fields.shared = fields.Shared{}
+	l.fields.shared = fields.NewShared()
 	if len(users) == 0 {
 		return
 	}

@@ -56,6 +56,7 @@ func (s *Set) record() {
 
 func (s *Set) recordWith(inside map[reference]interior) *recorder {
 	s.paths, s.anchors, s.locks = map[string]reflect.Value{}, map[reference]string{}, nil
+	s.settings = map[string]setting{}
 	defer s.unlock()
 	r := &recorder{Set: s, inside: inside, seen: map[reference]bool{}}
 	s.baseline = r.node(s.root, s.rootInfo, "")
@@ -138,8 +139,13 @@ func (r *recorder) members(n *node, v reflect.Value, t *info, path string) {
 	}
 	n.parts = make([]*node, len(t.members))
 	for i, m := range t.members {
-		if !m.transient {
-			n.parts[i] = r.node(m.of(v), m.info, path+"."+m.name)
+		if m.transient {
+			continue
+		}
+		place := path + "." + m.name
+		n.parts[i] = r.node(m.of(v), m.info, place)
+		if r.nested == 0 && m.class == scalarClass {
+			r.settings[place] = newSetting(m.name, m.of(v), n.parts[i].leaf)
 		}
 	}
 }

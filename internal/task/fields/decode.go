@@ -21,6 +21,8 @@ type decoder struct {
 	places  map[uint64]string        // the paths of those that the baseline has
 	made    map[uint64]reflect.Value // the pointers, maps and slices
 	pending []unread
+
+	outdated map[string]string // by the name of a field: the changed setting that its saved values were made from
 }
 
 // An unread is an object that is made and still empty.
@@ -34,6 +36,7 @@ func newDecoder(s *Set, data []byte) (*decoder, error) {
 	d := &decoder{
 		Set: s, size: len(data),
 		bodies: map[uint64][]byte{}, places: map[uint64]string{}, made: map[uint64]reflect.Value{},
+		outdated: map[string]string{},
 	}
 	r := stored.Reader{B: data}
 	for n := r.Uvarint(); n > 0 && !r.Bad; n-- {
@@ -47,6 +50,7 @@ func newDecoder(s *Set, data []byte) (*decoder, error) {
 		id := r.Uvarint()
 		d.places[id] = string(r.Text())
 	}
+	d.readSettings(&r)
 	d.B = r.Text()
 	for len(r.B) > 0 {
 		id := r.Uvarint()

@@ -1,6 +1,6 @@
 // Package fields saves the plain fields of user code: of a bolt, a processor or the writer of a sink.
 //
-//	shared := fields.Shared{}
+//	shared := fields.NewShared()
 //	shared.Find(b, twin)          // two results of one factory, before Prepare
 //	set := fields.New(b, shared)  // after Prepare
 //	err := set.Restore(data)      // in a restored task
@@ -11,6 +11,7 @@
 // New records the baseline: the fields as the factory and Prepare have left them. Save writes a patch with only what
 // differs from the baseline, down to one field of a nested struct or one entry of a map. Restore applies the patch to
 // the baseline of the running program. So what never changes is a setting, and has the value of that program.
+// Restore refuses values that a call has made from a setting which has changed since (settings.go).
 //
 // # What is left alone
 //

@@ -33,6 +33,7 @@ type encoder struct {
 	objects  []object             // by id - 1
 	places   map[reference]string // the paths of the blocks that are in a place of the baseline
 	blocks   []reference          // of all pointers and slices
+	kinds    map[kind]common      // see settings.go
 	pointers bool                 // a pointer was written
 }
 
@@ -52,6 +53,7 @@ type object struct {
 func newEncoder(s *Set, known *layout) *encoder {
 	return &encoder{
 		Set: s, layout: known, byType: map[shapeKey]int{}, ids: map[reference]int{}, places: map[reference]string{},
+		kinds: map[kind]common{},
 	}
 }
 
@@ -91,6 +93,7 @@ func (e *encoder) finish() []byte {
 		}
 	}
 	data = append(binary.AppendUvarint(data, uint64(count)), anchors...)
+	data = e.appendSettings(data)
 	return append(stored.AppendText(data, patch), e.out...)
 }
 
@@ -149,7 +152,7 @@ func (e *encoder) value(v reflect.Value, t *info) {
 		e.fail(fmt.Errorf("has changed, and holds a %v, which cannot be saved: "+
 			"keep that in a field of its own, or be a bolt.Snapshotter; %s", t.Type, orTag))
 	case t.class == listClass:
-		e.list(v, t, e.noteSlice(v))
+		e.list(v, t, e.noteSlice(v, t))
 	case t.class == interfaceClass:
 		e.typed(v.Elem())
 	default:
@@ -179,16 +182,21 @@ func (e *encoder) structure(v reflect.Value, t *info) {
 			continue
 		}
 		e.at.push(m.name)
+		start := len(e.out)
 		e.value(m.of(v), m.info)
+		if m.class == scalarClass && e.given[m.folded] {
+			e.noteCopy(m.info, e.out[start:])
+		}
 		e.at.pop()
 	}
 }
 
 // noteSlice returns the id of a slice that a pointer leads into, and 0 for any other list.
-func (e *encoder) noteSlice(v reflect.Value) (id int) {
+func (e *encoder) noteSlice(v reflect.Value, t *info) (id int) {
 	if v.Kind() != reflect.Slice {
 		return 0
 	}
+	e.noteSize(v, t)
 	ref := referenceOf(v)
 	e.blocks = append(e.blocks, ref)
 	if !e.outer[ref] {

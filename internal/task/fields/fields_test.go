@@ -29,7 +29,7 @@ import (
 
 // start makes user code as a task does.
 func start[T any](factory func() T) (T, *fields.Set) {
-	twin, user, shared := factory(), factory(), fields.Shared{}
+	twin, user, shared := factory(), factory(), fields.NewShared()
 	shared.Find(user, twin)
 	return user, fields.New(user, shared)
 }
@@ -326,7 +326,7 @@ func TestHandlesAndSharedMemoryAreLeftAlone(t *testing.T) {
 		}
 	}
 	prepared := func() (*connected, *fields.Set) {
-		twin, c, shared := factory(), factory(), fields.Shared{}
+		twin, c, shared := factory(), factory(), fields.NewShared()
 		shared.Find(c, twin)
 		c.global = global
 		return c, fields.New(c, shared)
@@ -409,7 +409,7 @@ func TestChangedType(t *testing.T) {
 		"was saved and is gone, while the field total is new":        &struct{ total int32 }{},
 		"began with 2 elements when it was saved, and begins with 3": &first{slots: make([]int, 3)},
 	} {
-		err := fields.New(user, fields.Shared{}).Restore(data)
+		err := fields.New(user, fields.NewShared()).Restore(data)
 		if got := fmt.Sprint(user, err); !strings.Contains(got, want) || (err == nil) != (want[0] == '&') {
 			t.Errorf("got %s, want %s", got, want)
 		}

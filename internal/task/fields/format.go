@@ -6,6 +6,8 @@ import "github.com/askback/askback/internal/stored"
 //
 //	shapes    their number; each a number of texts: the fields of a struct, or the name and the outline of a type
 //	anchors   their number; each the id of an object, and the path at which the baseline has it
+//	settings  their number; each three texts: the name of a field, and the path and the value of the setting that its
+//	          values seem to be made from
 //	patch     a text
 //	objects   to the end; each the id of what a pointer or a map refers to, and a value. That of a map is a list of
 //	          keys and values in turns

@@ -19,6 +19,7 @@ func (s *Set) Restore(data []byte) error {
 	if err != nil {
 		return err
 	}
+	d.checkSetting("")
 	d.patch(s.root, s.rootInfo)
 	d.readObjects()
 	if d.Bad {
@@ -86,6 +87,7 @@ func (d *decoder) member(t *info, names []string, name string) *member {
 		if t.members[i].transient {
 			return nil
 		}
+		d.checkSetting(name)
 		return &t.members[i]
 	}
 	for _, m := range t.members {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"unsafe"
 )
 
 // A Set is the plain fields of one bolt, processor or writer.
@@ -13,12 +14,14 @@ type Set struct {
 	*catalog
 	root     reflect.Value // a pointer to the user's value
 	rootInfo *info
-	shared   Shared
-	owner    uint64 // of its claims
+	shared   map[unsafe.Pointer]bool // see Shared
+	given    map[string]bool         // see Shared
+	owner    uint64                  // of its claims
 
 	baseline *node
 	paths    map[string]reflect.Value // the references of the baseline, by their paths
 	anchors  map[reference]string     // the paths of its handles and its shared memory
+	settings map[string]setting       // by their paths
 	locks    []sync.Locker
 }
 
@@ -33,7 +36,7 @@ func Covers(user any) bool {
 
 // New records the baseline of user code that Covers accepts. It adds to shared.
 func New(user any, shared Shared) *Set {
-	s := &Set{catalog: newCatalog(user), shared: shared, owner: owners.Add(1)}
+	s := &Set{catalog: newCatalog(user), shared: shared.memory, given: shared.given, owner: owners.Add(1)}
 	s.root = addressable(reflect.ValueOf(user))
 	s.rootInfo = s.catalog.root(user)
 	if s.root.Kind() != reflect.Pointer { // its methods get a copy, and can change only what that refers to

@@ -9,11 +9,17 @@ import (
 	"weak"
 )
 
-// Shared holds the addresses of memory that a task shares with the rest of the program.
-type Shared map[unsafe.Pointer]bool
+// Shared is what the user code of a task has in common with the rest of the program.
+type Shared struct {
+	memory map[unsafe.Pointer]bool
+	given  map[string]bool // the names, in lower case, of the scalar fields that the factory sets
+}
+
+// NewShared returns an empty Shared.
+func NewShared() Shared { return Shared{map[unsafe.Pointer]bool{}, map[string]bool{}} }
 
 // Find adds what two results of one factory both refer to: the factory has not made it, but captured it. Find does not
-// read that memory.
+// read that memory. It also adds the settings in which the two agree.
 func (s Shared) Find(user, twin any) {
 	if user == nil || reflect.TypeOf(user) != reflect.TypeOf(twin) {
 		return
@@ -34,20 +40,24 @@ func (c *catalog) root(user any) *info {
 
 type finder struct {
 	*catalog
-	shared Shared
-	seen   map[reference]bool
+	Shared
+	seen map[reference]bool
 }
 
 func (f *finder) compare(a, b reflect.Value, t *info) {
 	if at := target(a); at != nil && at == target(b) {
-		f.shared[at] = true
+		f.memory[at] = true
 		return
 	}
 	switch t.class {
 	case structClass:
 		for _, m := range t.members {
-			if !m.transient {
-				f.compare(m.of(a), m.of(b), m.info)
+			switch x, y := m.of(a), m.of(b); {
+			case m.transient:
+			case m.class != scalarClass:
+				f.compare(x, y, m.info)
+			case !x.IsZero() && x.Equal(y):
+				f.given[m.folded] = true
 			}
 		}
 	case listClass:

@@ -47,6 +47,7 @@ type info struct {
 type member struct {
 	*info
 	name      string
+	folded    string // the name in lower case
 	offset    uintptr
 	transient bool
 }
@@ -88,7 +89,8 @@ func (c *catalog) info(t reflect.Type) *info {
 	case structClass:
 		for f := range t.Fields() {
 			transient := f.Tag.Get("askback") == "transient" || f.Name == "_"
-			x.members = append(x.members, member{c.info(f.Type), f.Name, f.Offset, transient})
+			m := member{c.info(f.Type), f.Name, strings.ToLower(f.Name), f.Offset, transient}
+			x.members = append(x.members, m)
 		}
 	case mapClass, listClass, pointerClass:
 		if x.class == mapClass {
