@@ -122,13 +122,11 @@ func (t Tuple) Field(name string) Value {
 
 // Bytes returns the bytes of a string or binary field, without copying.
 func (t Tuple) Bytes(i int) []byte {
-	if t.expired() {
-		return nil
+	c := t.c
+	if uint(i) >= uint(c.n) || t.returned() {
+		return t.field(i) // which notes the error
 	}
-	v := t.c.field(i)
-	if v == nil {
-		return nil
-	}
+	v := c.b[c.at[i]:]
 	if n := int(v[0] - wire.FixStr); n < 32 {
 		return v[1 : 1+n : 1+n]
 	}
@@ -223,12 +221,15 @@ func (t Tuple) IsNil(i int) bool {
 
 // Raw returns the msgpack bytes of a field.
 func (t Tuple) Raw(i int) []byte {
-	v := t.field(i)
-	if i+1 < t.c.n && v != nil {
-		n := t.c.at[i+1] - t.c.at[i]
-		return v[:n:n]
+	c := t.c
+	if uint(i) >= uint(c.n) || t.returned() {
+		return t.field(i) // which notes the error
 	}
-	return v
+	end := c.end
+	if i+1 < c.n {
+		end = int(c.at[i+1])
+	}
+	return c.b[c.at[i]:end:end]
 }
 
 // From returns the msgpack bytes of field i and of those after it, for decoders that read a value off the front. It is nil
