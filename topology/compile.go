@@ -153,7 +153,7 @@ func (c *compiler) operator(n *Node, override map[string]int) {
 	}
 	if o.OnError == DeadLetter {
 		before := len(c.errs)
-		c.stream(o, stream{name: DeadStream, named: true, fields: []string{"id", "error", "tuple"}})
+		c.stream(o, stream{name: DeadStream, named: true, fields: deadFields()})
 		if len(c.errs) == before && !n.isSpout {
 			c.dead = append(c.dead, o.Stream(DeadStream))
 		}

@@ -71,7 +71,7 @@ func (b *Builder) described(tasks map[string]int) (all []bridge.Operator) {
 			o.Streams[s.name] = s.fields
 		}
 		if slices.Contains(n.policies, DeadLetter) {
-			o.Streams[DeadStream] = []string{"id", "error", "tuple"}
+			o.Streams[DeadStream] = deadFields()
 		}
 		for _, in := range n.inputs {
 			o.Inputs = append(o.Inputs, bridge.Input{From: in.from, Grouping: in.grouping.class()})
@@ -80,6 +80,9 @@ func (b *Builder) described(tasks map[string]int) (all []bridge.Operator) {
 	}
 	return all
 }
+
+// deadFields returns the fields of DeadStream.
+func deadFields() []string { return []string{"id", "error", "tuple"} }
 
 func (g Grouping) class() bridge.Grouping {
 	switch g {

@@ -40,7 +40,8 @@ func ranked() topology.Topology {
 func TestRebalanceFollowsItsRemedy(t *testing.T) {
 	suite.System(t)
 	t.Parallel()
-	out, _ := begin(t, "Ctrl-C ends", "dev", "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0", "--detection", "30s", "--dir", openDir(t))
+	out, _ := begin(t, "Ctrl-C ends", "dev", "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0",
+		"--detection", "30s", "--dir", openDir(t))
 	u := user{t, []string{"--server", address(t, out)}}
 	user{t, append(u.args[:2:2], "--", "ranked")}.do("submit", script(t))
 	u.described(5)

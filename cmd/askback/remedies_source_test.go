@@ -17,7 +17,8 @@ import (
 
 // notShipped are the directories whose texts no user of the library or of the commands reads.
 var notShipped = []string{
-	"bench", "examples", "tools", "internal/bench", "internal/compat", "internal/testkit", "internal/tests", "internal/tools",
+	"bench", "examples", "tools", "internal/bench", "internal/compat", "internal/testkit",
+	"internal/tests", "internal/tools",
 }
 
 // A sourceFile is a Go file of the product.
@@ -47,7 +48,8 @@ func parseProduct(t *testing.T) (files []sourceFile, texts []sourceText) {
 			return err
 		}
 		name := filepath.ToSlash(must.Get(filepath.Rel(top, full)))
-		if entry.IsDir() && name != "." && (entry.Name()[0] == '.' || entry.Name() == "testdata" || slices.Contains(notShipped, name)) {
+		hidden := name != "." && entry.Name()[0] == '.'
+		if entry.IsDir() && (hidden || entry.Name() == "testdata" || slices.Contains(notShipped, name)) {
 			return filepath.SkipDir
 		}
 		if entry.IsDir() || !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") {
@@ -60,7 +62,8 @@ func parseProduct(t *testing.T) (files []sourceFile, texts []sourceText) {
 	for _, f := range files {
 		var errorEnds token.Pos
 		ast.Inspect(f.syntax, func(n ast.Node) bool {
-			if call, ok := n.(*ast.CallExpr); ok && slices.Contains([]string{"fmt.Errorf", "errors.New"}, selected(call.Fun)) {
+			call, isCall := n.(*ast.CallExpr)
+			if isCall && slices.Contains([]string{"fmt.Errorf", "errors.New"}, selected(call.Fun)) {
 				errorEnds = max(errorEnds, call.End())
 			}
 			e, _ := n.(ast.Expr)

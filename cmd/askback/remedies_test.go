@@ -36,7 +36,9 @@ var foreign = []string{
 const repeated = "Registry.BareBytes"
 
 // ofCommands begin the paths of files whose errors only a command line prints.
-var ofCommands = []string{"cli/", "cmd/", "internal/cluster/", "internal/sim/", "internal/web/", "internal/savepoint/schedule.go"}
+var ofCommands = []string{
+	"cli/", "cmd/", "internal/cluster/", "internal/sim/", "internal/web/", "internal/savepoint/schedule.go",
+}
 
 // A product is all that a text can name.
 type product struct {
@@ -207,7 +209,8 @@ func (p *product) hasFlag(s sourceText, flag string) bool {
 
 // unnamedOption returns an option that a text of the library names only by its flag, also in the error of askback.Run.
 func (p *product) unnamedOption(s sourceText) string {
-	if !s.inError || slices.ContainsFunc(ofCommands, func(prefix string) bool { return strings.HasPrefix(s.file.path, prefix) }) {
+	holds := func(prefix string) bool { return strings.HasPrefix(s.file.path, prefix) }
+	if !s.inError || slices.ContainsFunc(ofCommands, holds) {
 		return ""
 	}
 	inGo := new(local.Config).InGo(errors.New(s.text)).Error()
@@ -228,7 +231,10 @@ func (p *product) hasName(first, second, third string) bool {
 		return names[of+"."+member] || names[of+"."] && p.members[member]
 	}
 	if names, isPackage := p.exported[first]; isPackage {
-		return names[second] && (third == "" || hasMember(names, second, third)) || !names[second] && p.used[first+"."+second]
+		if !names[second] {
+			return p.used[first+"."+second]
+		}
+		return third == "" || hasMember(names, second, third)
 	}
 	if token.IsExported(first) && p.members[first] {
 		return hasMember(p.members, first, second)

@@ -28,7 +28,7 @@ var streamShapes = []Shape{
 		c := k.process("c", ordered, b.side("odd").global(), b.by(byRoot), b.side("side").all()).tasks(3)
 		k.to("z", transactional, c.global())
 	}},
-	{Name: "failing_streams", About: "two streams from a task whose calls fail, to one whose calls fail", build: func(k *kit) {
+	{Name: "failing_streams", About: "two streams between tasks whose calls fail", build: func(k *kit) {
 		k.spout("a")
 		k.bolt("b", restless).Shuffle("a").Tick(3*time.Millisecond).Retry(2, time.Millisecond).Drop().
 			Fields(fields...).Stream("side", fields...)

@@ -169,7 +169,8 @@ func (l *landing) deal(r *inflight.Route) error {
 		}
 		rt.outs[0], rt.numbers = &l.outputs.channels[d.Via.Out], []int32{int32(d.Via.Out)}
 		if l.outputs.next(rt.outs[0]) != d.Seq {
-			return fmt.Errorf("step %q emits while it imports its state, so the sink cannot tell which of them it has written", r.From)
+			return fmt.Errorf("step %q emits while it imports its state, "+
+				"so the sink cannot tell which of them it has written", r.From)
 		}
 		return cmp.Or(l.pass(w, d.Flight, &inflight.Piece{Payload: d.Item, First: d.Seq, Target: d.Target}), l.outputs.err)
 	})

@@ -26,7 +26,9 @@ type Waiting struct {
 // Export yields the entries of the frames that wait on a channel, whose watermark is at. There is
 // one in any case, since every channel bounds event time. It returns a flight for the channel's own edge, and one for
 // each other edge whose tuples it carries.
-func (g *Graph) Export(ch *topology.Channel, at int64, w Waiting, yield func(*savepoint.Entry)) ([]savepoint.Flight, error) {
+func (g *Graph) Export(
+	ch *topology.Channel, at int64, w Waiting, yield func(*savepoint.Entry),
+) ([]savepoint.Flight, error) {
 	x := export{Graph: g, channel: ch, at: at, yield: yield}
 	x.flightOf(ch.Edge)
 	for _, frame := range w.Frames {

@@ -189,14 +189,15 @@ func TestDirectAndMulticast(t *testing.T) {
 	b.Spout("in", spout.Slice(0, 1, 2, 3, 4, 5)).Fields("i")
 	b.Bolt("deal", deal).Shuffle("in").Fields("i", "task")
 	b.Bolt("direct", deal).Parallel(3).Direct("deal").Fields("i", "task")
-	b.Bolt("some", deal).Parallel(3).Fields("i", "task").Multicast("in", "bits", func(dst []int, row *tuple.Row, n int) []int {
-		for task := range n {
-			if row.Encoded()[1]>>task&1 != 0 {
-				dst = append(dst, task)
+	b.Bolt("some", deal).Parallel(3).Fields("i", "task").
+		Multicast("in", "bits", func(dst []int, row *tuple.Row, n int) []int {
+			for task := range n {
+				if row.Encoded()[1]>>task&1 != 0 {
+					dst = append(dst, task)
+				}
 			}
-		}
-		return dst
-	})
+			return dst
+		})
 	b.Bolt("a", direct.New).Global("direct")
 	b.Bolt("b", some.New).Global("some")
 	if _, err := askback.Run(t.Context(), b); err != nil {
