@@ -35,6 +35,14 @@ func dial(t *testing.T, url string) *nats.Conn {
 	return nc
 }
 
+// badLogin returns the address of a server with a password that it refuses.
+func badLogin(t *testing.T) (address, secret string) {
+	o := &server.Options{Host: "127.0.0.1", Port: server.RANDOM_PORT, Username: "user", Password: "right"}
+	guarded := natstest.Serve(t, o)
+	natstest.Ready(t, guarded)
+	return strings.Replace(guarded.ClientURL(), "//", "//user:not-the-password@", 1), "not-the-password"
+}
+
 // A site is a server with the buckets "in" and "out", and a job that copies the first to the second.
 type site struct {
 	t       *testing.T

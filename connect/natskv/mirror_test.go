@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/askback/askback"
@@ -214,15 +213,10 @@ func newOutside(t *testing.T) connecttest.Outside {
 			}
 			return read
 		},
-		Down: s.down,
-		Up:   s.up,
-		BadLogin: func() (address, secret string) {
-			o := &server.Options{Host: "127.0.0.1", Port: server.RANDOM_PORT, Username: "writer", Password: "right"}
-			guarded := natstest.Serve(t, o)
-			natstest.Ready(t, guarded)
-			return strings.Replace(guarded.ClientURL(), "//", "//writer:not-the-password@", 1), "not-the-password"
-		},
-		Damage: map[string]func(){"removed": func() { must.Do(t, s.js.DeleteKeyValue(s.ctx, "out")) }},
+		Down:     s.down,
+		Up:       s.up,
+		BadLogin: func() (address, secret string) { return badLogin(t) },
+		Damage:   map[string]func(){"removed": func() { must.Do(t, s.js.DeleteKeyValue(s.ctx, "out")) }},
 	}
 }
 

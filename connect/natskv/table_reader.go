@@ -70,15 +70,26 @@ type tableReader[V any] struct {
 	follower follower
 	decoder  format.Decoder[V]
 	at       connect.Offset
-	into     *connect.Batch[event[V], connect.Offset] // of the running Read
+	into     eventBatch[V] // of the running Read
 
 	loaded  bool // a transaction has ended since the last clear
 	open    bool // there are events since the last end
 	endedAt time.Time
 }
 
+// An eventBatch is a connect.Batch, or in a test one that shows its events.
+type eventBatch[V any] interface {
+	Room() (records, bytes int)
+	Add(e event[V], next connect.Offset)
+	Skip(next connect.Offset)
+}
+
 // Read implements connect.Reader.
 func (r *tableReader[V]) Read(ctx context.Context, into *connect.Batch[event[V], connect.Offset]) error {
+	return r.read(ctx, into)
+}
+
+func (r *tableReader[V]) read(ctx context.Context, into eventBatch[V]) error {
 	r.into = into
 	messages, bytes := into.Room()
 	current, err := r.follower.advance(ctx, messages, bytes)
