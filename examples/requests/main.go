@@ -26,16 +26,22 @@ import (
 	"github.com/askback/askback/topology"
 )
 
+// A Request identifies one. Its reply subject would not do: a client may use that for several at once.
+type Request struct {
+	Number int64
+	Reply  string
+}
+
 // A Word is one word of a message.
 type Word struct {
 	Text  string
-	Reply string // of a request, which it also identifies; "" if the word is to be counted
-	Parts int    // how many words the request has
+	Of    Request // zero if the word is to be counted
+	Parts int     // how many words the request has
 }
 
 // An Answer is the sum for some of the words of a request.
 type Answer struct {
-	Reply   string
+	To      Request
 	Sum     int64
 	Missing int // words that the sum lacks
 }
@@ -44,33 +50,42 @@ type Answer struct {
 func program(nc *nats.Conn) *stream.Topology {
 	t := stream.New("requests")
 	messages := stream.From(t, "messages", journal.Messages(nc, "words.*"))
-	words := stream.KeyBy(stream.FlatMap(messages, "split", split), func(w Word) string { return w.Text })
-	parts := stream.Process("count", newCounter, stream.OnKeyed(words, (*counter).Word)).Parallel(2)
-	byRequest := stream.KeyBy(parts, replyOf)
+	words := stream.Process("split", newSplitter, stream.On(messages, (*splitter).Message))
+	byText := stream.KeyBy(words, func(w Word) string { return w.Text })
+	parts := stream.Process("count", newCounter, stream.OnKeyed(byText, (*counter).Word)).Parallel(2)
+	byRequest := stream.KeyBy(parts, func(a Answer) Request { return a.To })
 	answers := stream.Process("gather", newGatherer, stream.OnKeyed(byRequest, (*gatherer).Part)).Parallel(2)
 	stream.To(answers, "reply", natssink.Reply(nc, format.Func(nil, appendSum), replyOf))
 	return t
 }
 
-func replyOf(a Answer) string { return a.Reply }
+func replyOf(a Answer) string { return a.To.Reply }
 
 func appendSum(dst []byte, a Answer) ([]byte, error) { return strconv.AppendInt(dst, a.Sum, 10), nil }
 
-func split(m journal.Message, out func(Word)) {
+// A splitter numbers the requests, and cuts messages into words. Its field is saved with its snapshots.
+type splitter struct{ requests int64 }
+
+func newSplitter() *splitter { return new(splitter) }
+
+// Message emits the words that are to be counted, or those of a request.
+func (s *splitter) Message(_ *stream.Context, m journal.Message, out func(Word)) error {
 	texts := strings.Fields(string(m.Data))
+	var request Request
 	switch {
-	case m.Subject == "words.add":
-		for _, text := range texts {
-			out(Word{Text: text})
+	case m.Subject == "words.count" && m.Reply != "":
+		s.requests++
+		request = Request{Number: s.requests, Reply: m.Reply}
+		if len(texts) == 0 { // it gets an answer too
+			texts = []string{""}
 		}
-	case m.Subject != "words.count" || m.Reply == "":
-	case len(texts) == 0: // it gets an answer too
-		out(Word{Reply: m.Reply, Parts: 1})
-	default:
-		for _, text := range texts {
-			out(Word{Text: text, Reply: m.Reply, Parts: len(texts)})
-		}
+	case m.Subject != "words.add":
+		return nil
 	}
+	for _, text := range texts {
+		out(Word{Text: text, Of: request, Parts: len(texts)})
+	}
+	return nil
 }
 
 // A counter keeps the counts of its share of the words.
@@ -85,36 +100,38 @@ func (c *counter) Open(ctx *stream.Context) (err error) {
 
 // Word counts a word, or emits its part of an answer.
 func (c *counter) Word(_ *stream.Context, w Word, out func(Answer)) error {
-	if w.Reply == "" {
+	if w.Of.Reply == "" {
 		*c.counts.At(w.Text)++
 		return nil
 	}
 	count, _ := c.counts.Get(w.Text)
-	out(Answer{Reply: w.Reply, Sum: count, Missing: w.Parts - 1})
+	out(Answer{To: w.Of, Sum: count, Missing: w.Parts - 1})
 	return nil
 }
 
 // A gatherer adds up the parts of each answer. Each part arrives exactly once, so it needs no timeout.
-type gatherer struct{ open *stream.State[string, Answer] }
+type gatherer struct {
+	open *stream.State[Request, Answer]
+}
 
 func newGatherer() *gatherer { return new(gatherer) }
 
 func (g *gatherer) Open(ctx *stream.Context) (err error) {
-	g.open, err = stream.OpenState[string, Answer](ctx, "open")
+	g.open, err = stream.OpenState[Request, Answer](ctx, "open")
 	return err
 }
 
 // Part emits the answer when it has all parts.
 func (g *gatherer) Part(_ *stream.Context, part Answer, out func(Answer)) error {
-	if earlier, found := g.open.Get(part.Reply); found {
+	if earlier, found := g.open.Get(part.To); found {
 		part.Sum += earlier.Sum
 		part.Missing = earlier.Missing - 1
 	}
 	if part.Missing > 0 {
-		g.open.Put(part.Reply, part)
+		g.open.Put(part.To, part)
 		return nil
 	}
-	g.open.Delete(part.Reply)
+	g.open.Delete(part.To)
 	out(part)
 	return nil
 }

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"context"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -20,27 +22,32 @@ func TestDemo(t *testing.T) {
 	}
 }
 
+// running starts the program for the time of a test, and returns when it answers.
+func running(t *testing.T) (*demo, *faults.Controller) {
+	d := new(demo)
+	must.Do(t, d.serve())
+	t.Cleanup(d.end)
+	done := make(chan struct{})
+	controller, ended := make(chan *faults.Controller, 1), make(chan error)
+	go func() {
+		_, err := askback.Run(context.Background(), program(d.conn), askback.WithDrain(done, 0),
+			faults.Control(func(c *faults.Controller) { controller <- c }))
+		ended <- err
+	}()
+	t.Cleanup(func() {
+		close(done)
+		must.Do(t, <-ended)
+	})
+	must.Get(d.count(""))
+	return d, <-controller
+}
+
 // Each answer is that of a plain map, although tasks are killed while requests are on their way.
 func TestAnswersUnderKills(t *testing.T) {
 	seed := rand.Uint64()
 	t.Log("seed", seed)
 	chance := rand.New(rand.NewPCG(seed, 0))
-	var d demo
-	must.Do(t, d.serve())
-	defer d.end()
-	done := make(chan struct{})
-	controller, ended := make(chan *faults.Controller, 1), make(chan error)
-	go func() {
-		_, err := askback.Run(t.Context(), program(d.conn), askback.WithDrain(done, 0),
-			faults.Control(func(c *faults.Controller) { controller <- c }))
-		ended <- err
-	}()
-	defer func() {
-		close(done)
-		must.Do(t, <-ended)
-	}()
-	must.Get(d.count(""))
-	c := <-controller
+	d, c := running(t)
 	tasks := c.Plan().Tasks
 
 	someWords := func() (words []string) {
@@ -70,5 +77,26 @@ func TestAnswersUnderKills(t *testing.T) {
 	}
 	if kills == 0 {
 		t.Error("no task was killed")
+	}
+}
+
+// A client may send many requests with one reply subject, and not wait between them.
+func TestRequestsShareAReplySubject(t *testing.T) {
+	d, _ := running(t)
+	must.Do(t, d.conn.Publish("words.add", []byte("a b c d e f g h")))
+	answers := must.Get(d.conn.SubscribeSync(d.conn.NewInbox()))
+	var got, want []string
+	for i := range 400 {
+		words := 1 + i%8
+		must.Do(t, d.conn.PublishRequest("words.count", answers.Subject, []byte("a b c d e f g h "[:2*words])))
+		want = append(want, strconv.Itoa(words))
+	}
+	for range want {
+		got = append(got, string(must.Get(answers.NextMsg(patience)).Data))
+	}
+	slices.Sort(got)
+	slices.Sort(want)
+	if !slices.Equal(got, want) {
+		t.Errorf("the answers are %v", got)
 	}
 }
