@@ -16,6 +16,8 @@
 //
 // The connection remains the caller's. It must outlive the topology, and reconnect (nats.MaxReconnects(-1)).
 //
-// The server refuses a message for want of a permission without a reply, and the client keeps only the connection's
-// last error. So the sink repeats a batch during which any error has come, also one of another user of the connection.
+// The server refuses a message for want of a permission without a reply. So the sink reads the connection's errors
+// before its error handler does, which still gets them all. Set that handler before the topology runs, and let the
+// connection's handlers return. The sink repeats a batch during which the server has refused any message of the
+// connection, with those of its messages that were not refused.
 package natssink

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -38,7 +39,9 @@ func (l *link) Claim(context.Context) (string, error) {
 
 // Commit implements connect.Output. It succeeds if the server has read all messages, and has refused none.
 func (l *link) Commit(ctx context.Context, messages []*nats.Msg, _ string) error {
-	reconnects, earlier := l.conn.Stats().Reconnects, l.conn.LastError()
+	reconnects := l.conn.Stats().Reconnects
+	refusals := natscheck.WatchErrors(l.conn, refusesMessage)
+	defer refusals.Close()
 	for _, m := range messages {
 		if m == nil {
 			continue
@@ -54,26 +57,30 @@ func (l *link) Commit(ctx context.Context, messages []*nats.Msg, _ string) error
 	if err := l.conn.FlushWithContext(ctx); err != nil { // the runtime has set a deadline
 		return l.failed(err)
 	}
-	last := l.conn.LastError() // before the checks below: a disconnect clears it
+	if err := natscheck.AwaitErrors(ctx, l.conn); err != nil { // before the checks below: a disconnect cuts it short
+		return l.failed(err)
+	}
 	if !l.conn.IsConnected() || l.conn.Stats().Reconnects != reconnects {
 		return l.failed(nats.ErrDisconnected)
 	}
-	if last == earlier {
+	refusal := refusals.Take()
+	if refusal == nil {
 		return nil
 	}
 	if l.replies {
-		l.warn(ctx, last)
+		l.warn(ctx, refusal)
 		return nil
 	}
-	if denied := natscheck.Denied(l.conn); denied != nil {
-		return l.failed(denied)
-	}
-	return l.failed(fmt.Errorf("the connection has had an error, which may hide a refusal: %v", last))
+	return l.failed(natscheck.Denial(refusal))
+}
+
+func refusesMessage(err error) bool {
+	return errors.Is(err, nats.ErrPermissionViolation) && strings.Contains(err.Error(), "Violation for Publish")
 }
 
 // warn tells of a refused answer.
 func (l *link) warn(ctx context.Context, err error) {
-	if !errors.Is(err, nats.ErrPermissionViolation) || time.Since(l.warnedAt) < warnEvery {
+	if time.Since(l.warnedAt) < warnEvery {
 		return
 	}
 	l.warnedAt = time.Now()

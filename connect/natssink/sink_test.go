@@ -1,12 +1,15 @@
 package natssink_test
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"log/slog"
+	"net"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -37,10 +40,11 @@ func options(port int, subjects ...string) *server.Options {
 	return o
 }
 
-func dial(t *testing.T, url string) *nats.Conn {
-	nc := must.Get(nats.Connect(url, nats.MaxReconnects(-1), nats.ReconnectWait(10*time.Millisecond),
+func dial(t *testing.T, url string, more ...nats.Option) *nats.Conn {
+	usual := []nats.Option{nats.MaxReconnects(-1), nats.ReconnectWait(10 * time.Millisecond),
 		nats.ReconnectJitter(0, 0), nats.RetryOnFailedConnect(true), nats.IgnoreAuthErrorAbort(),
-		nats.Timeout(time.Minute), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})))
+		nats.Timeout(time.Minute), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})}
+	nc := must.Get(nats.Connect(url, append(usual, more...)...))
 	t.Cleanup(nc.Close)
 	return nc
 }
@@ -202,5 +206,53 @@ func TestRunWithoutOutputPublishesNothing(t *testing.T) {
 	must.Get(askback.Run(t.Context(), top, askback.WithoutOutput()))
 	if got := s.texts(); len(got) > 0 {
 		t.Errorf("got %q", got)
+	}
+}
+
+// An overflow is a connection to a server. Once armed, it lets a subscription overflow right behind a refused message.
+type overflow struct {
+	net.Conn
+	armed atomic.Bool
+}
+
+func (o *overflow) Dial(network, address string) (_ net.Conn, err error) {
+	o.Conn, err = net.Dial(network, address)
+	return o, err
+}
+
+func (o *overflow) Write(p []byte) (int, error) {
+	sent := p
+	if refused := []byte("PUB out 1\r\nx\r\n"); bytes.Contains(p, refused) && o.armed.Swap(false) {
+		sent = bytes.Replace(p, refused, append(refused, "PUB slow.2 0\r\n\r\n"...), 1)
+	}
+	_, err := o.Conn.Write(sent)
+	return len(p), err
+}
+
+// The connection's last error is the same before the refusal and after it.
+func TestSlowConsumersHideNoRefusal(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, "slow.*")
+	var link overflow
+	var handled atomic.Int64
+	count := nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) { handled.Add(1) })
+	nc := dial(t, s.url("writer:p"), nats.SetCustomDialer(&link), count)
+	must.Get(nc.ChanSubscribe("slow.1", make(chan *nats.Msg)))
+	must.Get(nc.ChanSubscribe("slow.2", make(chan *nats.Msg)))
+	must.Do(t, nc.Publish("slow.1", nil))
+	must.Do(t, nc.FlushTimeout(time.Minute))
+	link.armed.Store(true)
+
+	top := stream.New("t")
+	stream.To(stream.From(top, "in", stream.Slice("x")), "out", natssink.Sink(nc, format.Text(), "out"))
+	log := watcher{"give the user that permission", sync.OnceFunc(func() { s.permit("out") })}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	must.Get(askback.Run(ctx, top, askback.WithLogger(slog.New(slog.NewTextHandler(log, nil)))))
+	if got := s.texts(); !slices.Contains(got, "x") {
+		t.Errorf("got %q", got)
+	}
+	if n := handled.Load(); n < 3 {
+		t.Errorf("the connection's own handler has got %d errors", n)
 	}
 }

@@ -47,8 +47,11 @@ func Refusal(urls string, err error) error {
 
 // Denied returns the connection's last error if that is a subject which its user may not use, else nil. A request to such
 // a subject is not refused: it gets no answer.
-func Denied(nc *nats.Conn) error {
-	if err := nc.LastError(); errors.Is(err, nats.ErrPermissionViolation) {
+func Denied(nc *nats.Conn) error { return Denial(nc.LastError()) }
+
+// Denial returns an error with its remedy if it is about a subject which the user may not use, else nil.
+func Denial(err error) error {
+	if errors.Is(err, nats.ErrPermissionViolation) {
 		return fmt.Errorf("%w; give the user that permission, or take other credentials", err)
 	}
 	return nil
