@@ -7,10 +7,13 @@ import (
 	"log/slog"
 	"maps"
 	"math/rand/v2"
+	"net"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -37,10 +40,11 @@ func coreServer(t *testing.T, o server.Options) *server.Server {
 }
 
 // dialCore returns a connection that keeps trying, also if the server refuses it.
-func dialCore(t *testing.T, url string) *nats.Conn {
-	nc := must.Get(nats.Connect(url, nats.MaxReconnects(-1), nats.ReconnectWait(10*time.Millisecond),
+func dialCore(t *testing.T, url string, more ...nats.Option) *nats.Conn {
+	usual := []nats.Option{nats.MaxReconnects(-1), nats.ReconnectWait(10 * time.Millisecond),
 		nats.ReconnectJitter(0, 0), nats.RetryOnFailedConnect(true), nats.Timeout(time.Minute),
-		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})))
+		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})}
+	nc := must.Get(nats.Connect(url, append(usual, more...)...))
 	t.Cleanup(nc.Close)
 	return nc
 }
@@ -254,30 +258,102 @@ func TestInterruptionIsTold(t *testing.T) {
 	j.awaitText("the connection is closed")
 }
 
-func TestMissingPermissionIsAnOutage(t *testing.T) {
-	t.Parallel()
+// permitted returns a connection that may subscribe to one subject, and a function that gives it another instead.
+func permitted(t *testing.T, subject string) (nc *nats.Conn, permit func(subject string)) {
+	port := natstest.FreePort(t)
 	options := func(allowed string) *server.Options {
 		may := &server.Permissions{Subscribe: &server.SubjectPermission{Allow: []string{allowed}}}
-		return &server.Options{Users: []*server.User{{Username: "u", Password: "p", Permissions: may}}}
+		users := []*server.User{{Username: "u", Password: "p", Permissions: may}}
+		return &server.Options{Host: "127.0.0.1", Port: port, NoSigs: true, NoLog: true, Users: users}
 	}
-	o := *options("other")
-	o.Port = natstest.FreePort(t)
-	s := coreServer(t, o)
-	permit := func(subject string) {
-		next := options(subject)
-		next.Host, next.Port, next.NoSigs, next.NoLog = "127.0.0.1", o.Port, true, true
-		must.Do(t, s.ReloadOptions(next))
-	}
-	nc := dialCore(t, strings.Replace(s.ClientURL(), "//", "//u:p@", 1))
+	s := coreServer(t, *options(subject))
+	nc = dialCore(t, strings.Replace(s.ClientURL(), "//", "//u:p@", 1))
+	return nc, func(subject string) { must.Do(t, s.ReloadOptions(options(subject))) }
+}
+
+func TestMissingPermissionIsAnOutage(t *testing.T) {
+	t.Parallel()
+	nc, permit := permitted(t, "other")
 	j := startSubject(t, journal.Subscribe(nc, "n", format.Text()))
 	j.awaitText("give the user that permission")
 	permit("n")
 	j.awaitText(subscribed)
 	permit("other")
 	permit("n")
+	must.Get(nc.SubscribeSync("forbidden")) // the connection's last error is about this one
 	j.awaitText("was interrupted")
 	must.Do(t, nc.Publish("n", nil))
 	j.awaitValues(1)
+}
+
+// The user may subscribe only in one queue group, and another part of the program tries it without.
+func TestRefusalOfAnotherSubscriptionIsNoOutage(t *testing.T) {
+	t.Parallel()
+	nc, _ := permitted(t, "n job")
+	j := startSubject(t, journal.Subscribe(nc, "n", format.Text()).Queue("job"))
+	j.awaitText(subscribed)
+	must.Get(nc.SubscribeSync("n"))
+	for sent := range 3 { // the source looks at its subscription after each message
+		must.Do(t, nc.Publish("n", nil))
+		j.awaitValues(sent + 1)
+	}
+	if _ = j.stop(); strings.Contains(j.log.String(), "interrupted") {
+		t.Errorf("a healthy subscription has told of a loss:\n%s", &j.log)
+	}
+}
+
+// A blackHole makes connections that can stop to carry data, and stay open.
+type blackHole struct{ swallows atomic.Bool }
+
+type holeConn struct {
+	net.Conn
+	in *blackHole
+}
+
+func (b *blackHole) Dial(network, address string) (net.Conn, error) {
+	conn, err := net.Dial(network, address)
+	return holeConn{conn, b}, err
+}
+
+func (c holeConn) Write(p []byte) (int, error) {
+	if c.in.swallows.Load() {
+		return len(p), nil
+	}
+	return c.Conn.Write(p)
+}
+
+// The client takes such a connection for sound until its pings have gone unanswered for minutes.
+func TestSilentConnectionIsAnOutage(t *testing.T) {
+	t.Parallel()
+	var hole blackHole
+	nc := dialCore(t, coreServer(t, server.Options{}).ClientURL(), nats.SetCustomDialer(&hole))
+	j := startSubject(t, journal.Subscribe(nc, "n", format.Text()))
+	j.awaitText(subscribed)
+	hole.swallows.Store(true)
+	j.awaitText("does not answer")
+	hole.swallows.Store(false)
+	must.Do(t, nc.ForceReconnect())
+	j.awaitText("was interrupted")
+}
+
+func TestCopyOfADirectoryTakesNoMessages(t *testing.T) {
+	t.Parallel()
+	nc := dialCore(t, coreServer(t, server.Options{}).ClientURL())
+	start := func(dir string) *subjectJob[string] {
+		j := startSubject(t, journal.Subscribe(nc, "n", format.Text()), askback.WithDir(dir))
+		j.awaitText(subscribed)
+		return j
+	}
+	dir, copied := t.TempDir(), t.TempDir()
+	_ = start(dir).stop()
+	must.Do(t, os.CopyFS(copied, os.DirFS(dir)))
+	jobs := []*subjectJob[string]{start(dir), start(copied)}
+	for range 50 {
+		must.Do(t, nc.Publish("n", nil))
+	}
+	for _, j := range jobs {
+		j.awaitValues(50)
+	}
 }
 
 func TestSubscribeRefusals(t *testing.T) {

@@ -24,15 +24,23 @@ type subscriber struct {
 	of      *receiver
 	group   string
 	backlog *backlog
+	denials *natscheck.ErrorWatch // of the subscription
+	limits  *natscheck.ErrorWatch // of any subscription of the connection: the server does not say which
 
 	sub        *nats.Subscription // nil while the server refuses it
-	seenError  error              // the connection's last error before sub was made
 	reconnects uint64             // of the connection, at heardAt
-	heardAt    time.Time          // when the subscription was last known to work; zero: it never has
+	heardAt    time.Time          // when a ping has last shown the subscription to work; zero: it never has
 	renewed    bool               // sub was made since then
 
 	toldLost uint64
 	toldAt   time.Time
+}
+
+func newSubscriber(of *receiver, group string) *subscriber {
+	s := &subscriber{subscription: of.subscription, of: of, group: group, backlog: newBacklog(of)}
+	s.denials = natscheck.WatchErrors(s.conn, s.isDenial)
+	s.limits = natscheck.WatchErrors(s.conn, isLimit)
+	return s
 }
 
 // subscribe opens the journal and subscribes, unless that is done. It returns what keeps messages from the journal.
@@ -46,11 +54,11 @@ func (r *receiver) subscribe(ctx context.Context) error {
 		if err != nil {
 			return r.away(err)
 		}
-		r.subscriber = &subscriber{subscription: r.subscription, of: r, group: group, backlog: newBacklog(r)}
+		r.subscriber = newSubscriber(r, group)
 		r.stop = r.subscriber.close
 	}
 	s := r.subscriber
-	unheard := s.keep()
+	unheard := s.keep(ctx)
 	if err := s.checkLost(); err != nil {
 		return bolt.Permanent(fmt.Errorf("journal: %s: %w", r.label(), err))
 	}
@@ -77,6 +85,10 @@ func (r *receiver) queueGroup(ctx context.Context) (string, error) {
 		return "", err
 	}
 	journal := fmt.Append(nil, r.opt.Stream, info.Created.UnixNano())
+	// A copy of a directory has the same journal by these marks. The server within a run has a new id at each start.
+	if r.nc.Opts.InProcessServer != nil {
+		journal = append(journal, r.nc.ConnectedServerId()...)
+	}
 	return fmt.Sprintf("askback-%016x", tuple.Hash(journal)), nil
 }
 
@@ -89,7 +101,7 @@ func closedError(nc *nats.Conn) error {
 }
 
 // keep subscribes if need be, and returns why the subscription does not work.
-func (s *subscriber) keep() error {
+func (s *subscriber) keep(ctx context.Context) error {
 	if !s.conn.IsConnected() {
 		return nats.ErrDisconnected
 	}
@@ -98,9 +110,11 @@ func (s *subscriber) keep() error {
 			return err
 		}
 	}
+	if err := s.ping(ctx); err != nil {
+		return err
+	}
 	if err := s.refusal(); err != nil { // also after a reconnect, or when the server has reloaded its permissions
-		_ = s.sub.Unsubscribe() // the server has none
-		s.sub = nil
+		s.drop()
 		return err
 	}
 	if s.heardAt.IsZero() {
@@ -112,39 +126,62 @@ func (s *subscriber) keep() error {
 }
 
 func (s *subscriber) begin() error {
-	s.seenError = s.conn.LastError()
 	sub, err := s.conn.QueueSubscribe(s.subject, s.group, s.backlog.add)
 	if err != nil {
 		return err
 	}
 	s.sub, s.renewed = sub, true
 	// The backlog never makes the client wait, and counts what it drops.
-	if err := sub.SetPendingLimits(-1, -1); err != nil {
-		return err
-	}
-	return s.conn.FlushTimeout(askTimeout) // a refusal precedes the answer
+	return sub.SetPendingLimits(-1, -1)
 }
 
-// refusal returns the server's refusal of the subscription. The client keeps only its last error.
+// drop forgets a subscription that no server has.
+func (s *subscriber) drop() {
+	_ = s.sub.Unsubscribe() // it fails only if the connection is closed
+	s.sub = nil
+}
+
+// ping returns when the server has answered, and its refusals have come. The client itself takes minutes to notice
+// a connection that has fallen silent.
+func (s *subscriber) ping(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	if err := s.conn.FlushWithContext(ctx); err != nil {
+		return fmt.Errorf("the server does not answer: %w", err)
+	}
+	return natscheck.AwaitErrors(ctx, s.conn)
+}
+
+// refusal returns the server's refusal of the subscription, if one has come since the last call.
 func (s *subscriber) refusal() error {
-	last := s.conn.LastError()
-	if s.renewed && errors.Is(last, nats.ErrMaxSubscriptionsExceeded) { // it names no subject
-		return fmt.Errorf("%w: raise the server's max_subscriptions, and start the job again", last)
+	denial, limit := s.denials.Take(), s.limits.Take()
+	if limit != nil && s.interrupted() { // only a subscription that was just made can be one too many
+		return fmt.Errorf("%w: raise the server's max_subscriptions, and start the job again", limit)
 	}
-	if last == nil || last == s.seenError {
-		return nil
+	return natscheck.Denial(denial)
+}
+
+// isDenial reports whether an error is about the subscription, and not about another one of its subject. When it
+// reloads its permissions, a server may name no group.
+func (s *subscriber) isDenial(err error) bool {
+	_, rest, found := strings.Cut(err.Error(), "Subscription to "+strconv.Quote(s.subject))
+	if group, named := strings.CutPrefix(rest, " using queue "); named {
+		return strings.HasPrefix(group, strconv.Quote(s.group))
 	}
-	if !strings.Contains(last.Error(), "Subscription to "+strconv.Quote(s.subject)) {
-		return nil
-	}
-	return natscheck.Denied(s.conn)
+	return found && rest != ""
+}
+
+func isLimit(err error) bool { return errors.Is(err, nats.ErrMaxSubscriptionsExceeded) }
+
+// interrupted reports whether the subscription has ceased at some time since heardAt.
+func (s *subscriber) interrupted() bool {
+	return s.renewed || s.sub == nil || s.conn.Stats().Reconnects != s.reconnects || !s.conn.IsConnected()
 }
 
 // tellGap warns if the subscription was interrupted since the last call.
 func (s *subscriber) tellGap() {
 	now, reconnects := time.Now(), s.conn.Stats().Reconnects
-	interrupted := s.renewed || s.sub == nil || reconnects != s.reconnects || !s.conn.IsConnected()
-	if interrupted && !s.heardAt.IsZero() {
+	if s.interrupted() && !s.heardAt.IsZero() {
 		const text = "the subscription to %s was interrupted between about %s and %s: " +
 			"messages that were published then are lost, unless their publishers repeat them"
 		s.of.notice(slog.LevelWarn, text, s.subject, s.heardAt.Format(time.RFC3339), now.Format(time.RFC3339))
@@ -183,6 +220,11 @@ func (s *subscriber) tellLost() {
 
 // close unsubscribes, and stores the messages that have come.
 func (s *subscriber) close() {
+	defer s.denials.Close()
+	defer s.limits.Close()
+	if s.sub != nil && s.refusal() != nil {
+		s.drop()
+	}
 	s.tellGap()
 	timeout := s.of.opened.opt.Timeout
 	if s.sub != nil && s.conn.IsConnected() {
@@ -190,7 +232,7 @@ func (s *subscriber) close() {
 			s.of.notice(slog.LevelWarn, "the last messages of %s may be lost: %v", s.subject, err)
 		}
 	} else if s.sub != nil {
-		_ = s.sub.Unsubscribe() // no server has it
+		s.drop()
 	}
 	s.backlog.close(timeout)
 	s.tellLost()
