@@ -5,15 +5,19 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sort"
+	"time"
 
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
 )
 
 // This file tells the holes that schedules leave from lost messages.
 //
 // A schedule is a message that tells the server to publish its data later. When it is due for the last time, or is
 // cancelled, the stream stores a message that ends it, and removes it. An ending does not name the sequence number of
-// its schedule. So the reader counts: each hole needs an ending of its own behind it.
+// its schedule. So the reader counts: each hole needs an ending of its own behind it. That ending
+// may be of a schedule that the source has passed, so it excuses no hole that a limit of the stream can have made.
 
 // The headers of schedules.
 const (
@@ -41,9 +45,15 @@ func (c *consumer) spareSchedule(m *nats.Msg, seq uint64) error {
 
 // endings are the messages ahead of a consumer that have ended a schedule.
 type endings struct {
-	possible bool     // the stream allows schedules, and holes need an explanation
-	unused   []uint64 // the sequence numbers of those that have explained no hole, in order
-	searched uint64   // all up to this sequence number have been found
+	possible bool    // the stream allows schedules, and holes need an explanation
+	unused   []stamp // those that have explained no hole, in order
+	searched uint64  // all up to this sequence number have been found
+}
+
+// after returns the unused endings that are later than a time.
+func (e *endings) after(nanos int64) []stamp {
+	first := sort.Search(len(e.unused), func(i int) bool { return e.unused[i].time > nanos })
+	return e.unused[first:]
 }
 
 // searchBatch is how many headers are asked for at once.
@@ -62,25 +72,50 @@ func (c *consumer) wereSchedules(ctx context.Context, from, to, holes uint64) (b
 	if m.seq != 0 && m.seq <= to {
 		return false, errBehind
 	}
-	after := max(to, c.span.base) // the schedules of earlier endings were holes when the source began
-	passed, _ := slices.BinarySearch(e.unused, after+1)
-	e.unused, e.searched = e.unused[passed:], max(e.searched, after)
-	if err := c.findEndings(ctx, holes); err != nil || uint64(len(e.unused)) < holes {
+	info, err := c.leader.info(ctx)
+	if err != nil {
 		return false, err
 	}
-	e.unused = e.unused[holes:]
+	var since int64 // only later endings count
+	if info.State.FirstSeq > from {
+		if pushesOut(&info.Config) && nearlyFull(info) {
+			return false, nil
+		}
+		since = c.passedExpiry(info)
+	}
+	after := max(to, c.span.base) // the schedules of earlier endings were holes when the source began
+	passed := sort.Search(len(e.unused), func(i int) bool { return e.unused[i].seq > after })
+	e.unused, e.searched = e.unused[passed:], max(e.searched, after)
+	if err := c.findEndings(ctx, info, since, holes); err != nil || uint64(len(e.after(since))) < holes {
+		return false, err
+	}
+	first := len(e.unused) - len(e.after(since))
+	e.unused = slices.Delete(e.unused, first, first+int(holes))
 	return true, nil
 }
 
-// findEndings reads headers until so many endings are unused, or the stream ends.
-func (c *consumer) findEndings(ctx context.Context, want uint64) error {
-	e := &c.endings
-	if uint64(len(e.unused)) >= want {
-		return nil
+// nearlyFull reports whether a stream can have removed its oldest messages to make room. It stays a little below its
+// limit when a schedule has ended.
+func nearlyFull(info *jetstream.StreamInfo) bool {
+	c, messages, bytes := &info.Config, int64(info.State.Msgs), int64(info.State.Bytes)
+	return c.MaxMsgs > 0 && messages+1 >= c.MaxMsgs-c.MaxMsgs/10 || c.MaxBytes > 0 && bytes >= c.MaxBytes-c.MaxBytes/10
+}
+
+// passedExpiry returns when max_age has removed all that the source has passed, so that no schedule of it can end
+// later. It returns 0 if that time has not come: then no unread message has expired either.
+func (c *consumer) passedExpiry(info *jetstream.StreamInfo) int64 {
+	expiry := time.Unix(0, c.span.witness.time).Add(info.Config.MaxAge)
+	if info.Config.MaxAge == 0 || info.TimeStamp.Before(expiry) {
+		return 0
 	}
-	info, err := c.leader.info(ctx)
-	if err != nil || e.searched >= info.State.LastSeq {
-		return err
+	return nanosOf(expiry)
+}
+
+// findEndings reads headers until so many endings after a time are unused, or the stream ends.
+func (c *consumer) findEndings(ctx context.Context, info *jetstream.StreamInfo, since int64, want uint64) error {
+	e := &c.endings
+	if uint64(len(e.after(since))) >= want || e.searched >= info.State.LastSeq {
+		return nil
 	}
 	made, err := c.leader.headersFrom(ctx, info, e.searched+1, ">")
 	if err != nil {
@@ -93,10 +128,10 @@ func (c *consumer) findEndings(ctx context.Context, want uint64) error {
 		received++
 		sent, e.searched = about.Sequence.Consumer, about.Sequence.Stream
 		if h.Get(scheduleNextHeader) == "purge" {
-			e.unused = append(e.unused, e.searched)
+			e.unused = append(e.unused, stamp{e.searched, nanosOf(about.Timestamp)})
 		}
 	}
-	for uint64(len(e.unused)) < want {
+	for uint64(len(e.after(since))) < want {
 		got, err := c.leader.fetch(ctx, made.Name, most, note)
 		switch {
 		case err != nil || got == 0:

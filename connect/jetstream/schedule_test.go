@@ -14,6 +14,7 @@ import (
 	"github.com/askback/askback/format"
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/spout"
+	"github.com/askback/askback/stream"
 )
 
 func allowSchedules(c *jetstream.StreamConfig) { c.AllowMsgSchedules = true }
@@ -23,6 +24,29 @@ func (g *stage) schedule(name any, after time.Duration) {
 	due := "@at " + time.Now().Add(after).UTC().Format(time.RFC3339)
 	must.Get(g.js.PublishMsg(g.Context(), &nats.Msg{Subject: fmt.Sprint("out.later.", name),
 		Header: nats.Header{scheduleHeader: {due}, "Nats-Schedule-Target": {"out.d"}}}))
+}
+
+// readAll reads for a minute, and returns the last tokens of the subjects.
+func (g *stage) readAll(r stream.Reader[Message]) (got string, err error) {
+	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
+		err = r.Next(g.Context(), func(m Message) { got += strings.TrimPrefix(m.Subject, "out.") })
+		if err != nil && !errors.Is(err, spout.ErrIdle) {
+			return got, err
+		}
+	}
+	return got, nil
+}
+
+// readAndLeave lets a source catch up and stop. It returns readAll for one that resumes there.
+func (g *stage) readAndLeave() (resume func() (string, error)) {
+	r := begun(g.T, Messages(g.config.Conn, "out"))
+	must.Get(g.readAll(r))
+	at := taskOf(r).Position(nil)
+	check(g, taskOf(r).Close())
+	return func() (string, error) {
+		check(g, taskOf(r).Seek(at))
+		return g.readAll(r)
+	}
 }
 
 // A source that was away finds holes where schedules were. It fails only if there are more holes than that.
@@ -44,16 +68,7 @@ func TestHolesOfSchedules(t *testing.T) {
 				g.schedule("pending", time.Hour)
 			}
 			time.Sleep(5 * time.Minute)
-			var got string
-			var err error
-			for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
-				err = r.Next(g.Context(), func(m Message) { got += strings.TrimPrefix(m.Subject, "out.") })
-				if errors.Is(err, spout.ErrIdle) {
-					err = nil
-				} else if err != nil {
-					break
-				}
-			}
+			got, err := g.readAll(r)
 			switch {
 			case also == "nothing" && (err != nil || got != "a"+strings.Repeat("d", many+1)):
 				g.Errorf("%d messages %.20q: %v", len(got), got, err)
@@ -62,6 +77,53 @@ func TestHolesOfSchedules(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The source has passed schedules, which end while it is away. Their endings excuse no message that a limit removes.
+func TestEndingsHideNoLossByLimits(t *testing.T) {
+	for name, limit := range map[string]func(*jetstream.StreamConfig){
+		"age":      func(c *jetstream.StreamConfig) { c.MaxAge = time.Hour },
+		"messages": func(c *jetstream.StreamConfig) { c.MaxMsgs = 20 },
+		"bytes":    func(c *jetstream.StreamConfig) { c.MaxBytes = 4000 },
+	} {
+		limited := func(c *jetstream.StreamConfig) {
+			c.AllowMsgSchedules, c.Storage = true, jetstream.MemoryStorage // a file store has a clock of its own
+			limit(c)
+		}
+		onStage(t, name, limited, func(g *stage) {
+			for i := range 3 {
+				g.schedule(i, 30*time.Minute)
+			}
+			must.Get(g.js.Publish(g.Context(), "out.read", nil))
+			resume := g.readAndLeave()
+			lost := must.Get(g.js.Publish(g.Context(), "out.lost", nil))
+			time.Sleep(time.Hour + time.Minute)
+			for g.stream().CachedInfo().State.FirstSeq <= lost.Sequence {
+				must.Get(g.js.Publish(g.Context(), "out.later", nil))
+			}
+			if got, err := resume(); !errors.As(err, new(*MissingError)) {
+				g.Errorf("messages %.40q, error %v", got, err)
+			}
+		})
+	}
+}
+
+// A schedule at the front of a stream leaves the same hole as a message that has expired.
+func TestScheduleAfterAQuietTime(t *testing.T) {
+	limited := func(c *jetstream.StreamConfig) {
+		c.AllowMsgSchedules, c.Storage = true, jetstream.MemoryStorage
+		c.MaxAge, c.MaxMsgs = time.Hour, 20
+	}
+	onStage(t, "empty", limited, func(g *stage) {
+		must.Get(g.js.Publish(g.Context(), "out.read", nil))
+		resume := g.readAndLeave()
+		time.Sleep(2 * time.Hour)
+		g.schedule("first", time.Minute)
+		time.Sleep(2 * time.Minute)
+		if got, err := resume(); got != "d" || err != nil {
+			g.Errorf("messages %q, error %v", got, err)
+		}
+	})
 }
 
 func TestPurgeCancelsNoSchedule(t *testing.T) {
