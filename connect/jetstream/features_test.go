@@ -76,11 +76,57 @@ func TestIDsOfMessagesThatArePassedOn(t *testing.T) {
 				return m
 			}))
 			_, err := askback.Run(t.Context(), top)
-			if refused := strings.Contains(fmt.Sprint(err), "Message.ID"); refused != (c.want == "") || err != nil && !refused {
+			refused := strings.Contains(fmt.Sprint(err), "Message.ID")
+			if refused != (c.want == "") || err != nil && !refused {
 				t.Errorf("error %v", err)
 			}
 			if got := textsOf(t, jetstream.Messages(nc, "s").Subjects("s.again")); got != c.want {
 				t.Errorf("got %q, want %q", got, c.want)
+			}
+		})
+	}
+}
+
+// The sink cannot tell whether the ID of a message without its header is the user's own.
+func TestCopiesWithoutTheirHeader(t *testing.T) {
+	type message = jetstream.Message
+	for name, c := range map[string]struct {
+		edit func(m *message, n string)
+		want string // "": the job fails
+	}{
+		"subjects": {func(m *message, n string) { m.Subject, m.Header = "s.to"+n, nil }, ""},
+		"headers":  {func(m *message, n string) { m.Header = nats.Header{"Copy": {n}} }, ""},
+		"pieces":   {func(m *message, n string) { m.Header, m.Data = nats.Header{"A": {"b"}}, []byte(n) }, ""},
+		"no id":    {func(m *message, n string) { m.Header, m.ID = nats.Header{"Copy": {n}}, "" }, "a a b b"},
+		"no seq":   {func(m *message, n string) { m.Header, m.Seq = nats.Header{"Copy": {n}}, 0 }, "a b"},
+		"own id":   {func(m *message, _ string) { m.Header, m.ID = nats.Header{"A": {"b"}}, "mine" }, "a"},
+		"records":  {func(m *message, n string) { m.Header, m.ID, m.Data = nil, "mine", []byte(n) }, "0"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			nc, js := fixture(t, nil)
+			must.Get(js.CreateStream(t.Context(), natsjs.StreamConfig{Name: "in"}))
+			for _, text := range []string{"a", "b"} {
+				must.Get(js.Publish(t.Context(), "in", []byte(text), natsjs.WithMsgID(text)))
+			}
+			top := stream.New("copy")
+			read := stream.From(top, "in", jetstream.Messages(nc, "in").Ends())
+			copies := stream.FlatMap(read, "copies", func(m message, out func(message)) {
+				for _, n := range []string{"0", "1"} {
+					made := m
+					made.Subject = "s.to"
+					c.edit(&made, n)
+					out(made)
+				}
+			})
+			sink := jetstream.Sink(jetstream.SinkConfig{Conn: nc, Stream: "s"}, func(m message) message { return m })
+			stream.To(copies, "out", sink).Parallel(2)
+			_, err := askback.Run(t.Context(), top)
+			got := textsOf(t, jetstream.Messages(nc, "s"))
+			if c.want == "" && !strings.Contains(fmt.Sprint(err), "set Seq to 0") {
+				t.Errorf("got %q and the error %v", got, err)
+			}
+			if c.want != "" && (err != nil || got != c.want) {
+				t.Errorf("got %q and the error %v, want %q", got, err, c.want)
 			}
 		})
 	}
@@ -110,7 +156,8 @@ func TestMarkersOfABucketAreNoValues(t *testing.T) {
 		t.Errorf("values %q", got)
 	}
 	rows := bolttest.NewEmitter("data")
-	if err := read(t, open(t, jetstream.Spout(nc, "KV_b", jetstream.Data).AllowGaps().Ends(), 0, 1), rows, -1); err != io.EOF {
+	spout := open(t, jetstream.Spout(nc, "KV_b", jetstream.Data).AllowGaps().Ends(), 0, 1)
+	if err := read(t, spout, rows, -1); err != io.EOF {
 		t.Fatal(err)
 	}
 	messages := must.Get(valuesOf(t, jetstream.Messages(nc, "KV_b").AllowGaps().Ends()))
@@ -125,7 +172,8 @@ func TestSchedulesAreWrittenAndRead(t *testing.T) {
 	publish(t, js, "s.new", 1, 3)
 	top := stream.New("delay")
 	in := stream.From(top, "in", jetstream.Messages(nc, "s").Subjects("s.new").Ends())
-	stream.To(in, "out", jetstream.Sink(jetstream.SinkConfig{Conn: nc, Stream: "s"}, func(m jetstream.Message) jetstream.Message {
+	config := jetstream.SinkConfig{Conn: nc, Stream: "s"}
+	stream.To(in, "out", jetstream.Sink(config, func(m jetstream.Message) jetstream.Message {
 		due := "@at 2000-01-01T00:00:00Z"
 		if m.Seq == 3 {
 			due = "@at 2200-01-01T00:00:00Z"

@@ -164,6 +164,8 @@ func (s *publisher) acknowledged(m *outgoing, ack *jetstream.PubAck) error {
 	case s.repeatsOriginal(m, ack):
 		return errOwnDuplicate
 	case s.AtLeastOnce:
+	case s.repeatsCopy(m, ack):
+		return errCopyDropped
 	case ack.Duplicate && !m.given && ack.Sequence <= s.ledger.Start:
 		return fmt.Errorf("%w: the stream has the same message of an earlier run of %s: wait until its duplicate window has passed, or choose another name",
 			bolt.ErrOutputExists, s.task.Topology)

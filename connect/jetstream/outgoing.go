@@ -26,7 +26,8 @@ type outgoing struct {
 	given bool         // its Nats-Msg-Id is not the sink's
 	alone bool         // nothing else is in flight, so its tuple can fail by itself
 
-	original stamp // that of the publisher
+	original stamp  // that of the publisher
+	copyMark string // its copyHeader; "" if it has none
 
 	// These are for its order; see order.go.
 	msgID   string
@@ -112,6 +113,9 @@ func (s *publisher) compose(id msgid.ID, msg Message) (m outgoing, err error) {
 	if m.Header == nil {
 		m.Header = nats.Header{}
 	}
+	if !s.AtLeastOnce && rules.Rules(s.task.Rules).ReadIDsStayBehind() {
+		m.copyMark = copyMark(&msg)
+	}
 	s.label(&m, msg.ID)
 	_, m.expects = header[jetstream.ExpectedLastMsgIDHeader]
 	if m.size-len(m.Data) > maxHeader || s.maxSize > 0 && m.size > s.maxSize {
@@ -128,6 +132,10 @@ func (s *publisher) label(m *outgoing, given string) {
 	delete(m.Header, jetstream.MsgIDHeader)
 	delete(m.Header, markHeader)
 	delete(m.Header, originHeader)
+	delete(m.Header, copyHeader)
+	if m.copyMark != "" {
+		m.Header[copyHeader] = []string{m.copyMark}
+	}
 	if !s.AtLeastOnce {
 		id := m.id.String()
 		if !m.given {
