@@ -38,7 +38,8 @@ type subscription struct {
 const subjectWindow = 2 * time.Minute
 
 // Subscribe returns a source of the values that are published to a core NATS subject. In the subject, "*" stands
-// for a token and a final ">" for the rest; its first token is a name. The manual is docs/connect/nats.md.
+// for a token and a final ">" for the rest. Its first token is a name, and none of NATS's own, such as $SYS.
+// The manual is docs/connect/nats.md.
 //
 //	orders := stream.From(t, "orders", journal.Subscribe(nc, "orders.>", format.JSON[Order]()))
 //
@@ -49,9 +50,15 @@ const subjectWindow = 2 * time.Minute
 //
 // Core NATS delivers a message at most once. So these are lost, unless their publishers repeat them; see Acknowledge:
 //
-//   - those that are published while the job does not run, or while nc is disconnected, which the source reports;
-//   - those that the process has received and not stored when it is killed;
-//   - those that find Options.MaxPending bytes waiting for the journal. That fails the job; see AllowGaps.
+//   - those that are published while the job does not run. It logs when it has subscribed;
+//   - those that are published while nc is disconnected or silent, or its user may not subscribe. That is an outage,
+//     after which the source warns with the times;
+//   - those that find Options.MaxPending bytes waiting for the journal. That fails the job; see AllowGaps;
+//   - without a report, those that the process has received and not stored when it is killed, those behind a broken
+//     link between two servers, and those that a deny permission hides from an allowed wildcard.
+//
+// The source repeats no message, unless a write to the journal stays in doubt for longer than Options.Window. To
+// learn of refusals it reads the errors of nc before its error handler does, which still gets them all.
 //
 // A message that f cannot decode fails the topology, unless the source declares Drop or DeadLetters[[]byte].
 //
@@ -81,7 +88,8 @@ func (s *SubjectSource[T]) Enrich(f func(v *T, m Message)) *SubjectSource[T] {
 }
 
 // Queue subscribes in a queue group, whose other members then get a part of the messages. The default is a group
-// that only the tasks of this source are in, so the job gets all messages.
+// that only the tasks of this source are in, so the job gets all messages. So does a local run from a copy of its
+// directory. A copy of a cluster's store has the same default, so give one of the two jobs a group.
 func (s *SubjectSource[T]) Queue(group string) *SubjectSource[T] {
 	s.set.subscription.queue = group
 	return s
@@ -107,8 +115,8 @@ func (s *SubjectSource[T]) AllowGaps() *SubjectSource[T] {
 // Journal sets the options of the journal. Three defaults differ from those of Open: Stream is made of the names of
 // the topology and the source, Window is two minutes, and MaxPending is 64 MiB. MaxBody does not apply.
 //
-// A message is deleted when no restore needs it and Window has passed. MaxBytes must therefore hold one Window of
-// traffic and the job's backlog. Data takes a third more room there than in a message.
+// A message is deleted when no restore needs it and Window has passed. MaxBytes, 1 GiB by default, must therefore
+// hold one Window of traffic and the job's backlog. Data takes a third more room there than in a message.
 func (s *SubjectSource[T]) Journal(o Options) *SubjectSource[T] {
 	s.set.journal = o
 	return s

@@ -16,6 +16,9 @@ import (
 )
 
 // A Bucket is the way to a key-value bucket.
+//
+// For a bucket B, the user must be able to subscribe to _INBOX.>, and to publish to $JS.API.STREAM.INFO.KV_B,
+// $JS.API.STREAM.MSG.GET.KV_B and $JS.API.DIRECT.GET.KV_B. A Mirror also publishes to $KV.B.>.
 type Bucket struct {
 	Conn *nats.Conn
 	Name string

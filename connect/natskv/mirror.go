@@ -26,11 +26,13 @@ const TakeOver MirrorOption = 1
 //	table.To(totals, "out", natskv.Mirror(bucket, format.JSON[Total](), func(t Total) string { return t.Region }))
 //
 // The mirror's keys converge to the table, after any failure. Readers can see parts of rounds, and need not see
-// each value that a key has had. A row whose key is invalid in a bucket is a bad row. A value that the bucket
-// cannot take fails the job, and so does a bucket with a TTL.
+// each value that a key has had. They see a key go back only if the job has gone back, or if a replay lasts for more
+// than ten seconds. A row whose key is invalid in a bucket is a bad row. A value that the bucket cannot take fails the
+// job, and so does a bucket with a TTL.
 //
-// Others may write other keys of the bucket. A header of each value names the job and the step, and the mirror
-// neither deletes nor overwrites a value without it: if a row has the key of such a value, the job fails.
+// Others may write other keys of the bucket. A header of each value names the job and the step, so jobs that share a
+// bucket need different names. The mirror neither deletes nor overwrites a value without its header: if a row has the
+// key of such a value, the job fails, unless the mirror has the option TakeOver.
 //
 // At each start, and when its keys were deleted or the bucket was recreated, the mirror compares its keys with all
 // rows, and writes the difference. That includes the keys of an earlier run of the same job. It asks for the rows by

@@ -27,9 +27,10 @@ func KeyOf[V any](r Row[V]) string { return r.Key }
 //
 //	prices := natskv.Table(t, "prices", bucket, format.JSON[Price](), "eu.>")
 //
-// The table follows the bucket's state, not its history: it may skip a revision that is soon overwritten. A key that
-// is deleted, purged or expires loses its row, also while the job is stopped. If the bucket is recreated, the table
-// becomes the new one. While the bucket is missing the table keeps its rows, and the job reports an outage.
+// The table follows the bucket's state, not its history: it asks for changes every 50 ms, and may skip a revision that
+// is soon overwritten. A key that is deleted, purged or expires loses its row, also without a marker or while the job
+// is stopped. If the bucket is recreated, the table becomes the new one. While the bucket is missing the table keeps
+// its rows, and the job reports an outage.
 //
 // A value that f cannot decode is a bad row: results stay as they are until its key is written again or deleted.
 //

@@ -38,6 +38,8 @@ func Sink[T any](nc *nats.Conn, f format.Format[T], subject string) *Publisher[T
 // A requester chooses that subject, and must not be able to stop the job by it. So unlike Sink, Reply passes over a
 // value whose subject is empty or invalid, and only warns if the server refuses a subject. A server does that to a
 // repeated answer if the user's permission is allow_responses.
+//
+// Declare Drop on a source that decodes requests, or one bad request fails the job.
 func Reply[T any](nc *nats.Conn, f format.Format[T], to func(T) string) *Publisher[T] {
 	return &Publisher[T]{conn: nc, format: f, subjectOf: to, replies: true}
 }
