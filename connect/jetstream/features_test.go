@@ -70,7 +70,8 @@ func TestIDsOfMessagesThatArePassedOn(t *testing.T) {
 				out(m)
 				out(m)
 			})
-			stream.To(twice, "out", jetstream.Sink(jetstream.SinkConfig{Conn: nc, Stream: "s"}, func(m message) message {
+			config := jetstream.SinkConfig{Conn: nc, Stream: "s"}
+			stream.To(twice, "out", jetstream.Sink(config, func(m message) message {
 				m.Subject = "s.again"
 				c.edit(&m)
 				return m

@@ -88,7 +88,8 @@ func (s *publisher) compose(id msgid.ID, msg Message) (m outgoing, err error) {
 	if err := checkSubject(msg.Subject); err != nil {
 		return m, fmt.Errorf("nothing can be published to subject %.80q: %w", msg.Subject, err)
 	}
-	if rules.Rules(s.task.Rules).RefusesAlteredMessages() {
+	under := rules.Rules(s.task.Rules)
+	if under.RefusesAlteredMessages() {
 		if err := checkUnaltered(&msg); err != nil {
 			return m, err
 		}
@@ -101,7 +102,7 @@ func (s *publisher) compose(id msgid.ID, msg Message) (m outgoing, err error) {
 	header := maps.Clone(msg.Header)
 	for name := range header {
 		switch {
-		case msg.Seq != 0 && tellsOrigin(name, rules.Rules(s.task.Rules)) && rules.Rules(s.task.Rules).HeadersLoseOrders():
+		case msg.Seq != 0 && tellsOrigin(name, under) && under.HeadersLoseOrders():
 			delete(header, name)
 		case strings.HasPrefix(name, "Nats-Batch-") || name == "Nats-Trace-Only":
 			return m, fmt.Errorf("with header %.80q the stream would not acknowledge the message: leave it out", name)
@@ -113,7 +114,7 @@ func (s *publisher) compose(id msgid.ID, msg Message) (m outgoing, err error) {
 	if m.Header == nil {
 		m.Header = nats.Header{}
 	}
-	if !s.AtLeastOnce && rules.Rules(s.task.Rules).ReadIDsStayBehind() {
+	if !s.AtLeastOnce && under.ReadIDsStayBehind() {
 		m.copyMark = copyMark(&msg)
 	}
 	s.label(&m, msg.ID)

@@ -193,8 +193,8 @@ func (s *publisher) connect(within context.Context) error {
 	case hopeless(err):
 		return bolt.Permanent(fmt.Errorf("jetstream: stream %s: %w%s", s.Stream, err, remedy(err)))
 	case s.Domain != "" && errors.Is(err, nats.ErrNoResponders):
-		return bolt.Outage(fmt.Errorf("jetstream: stream %s: %w: no server of domain %s can be reached; is that its name, "+
-			"or is $JS.%[3]s.API.> imported from the stream's account?", s.Stream, err, s.Domain))
+		return bolt.Outage(fmt.Errorf("jetstream: stream %s: %w: no server of domain %s can be reached; "+
+			"is that its name, or is $JS.%[3]s.API.> imported from the stream's account?", s.Stream, err, s.Domain))
 	default:
 		return bolt.Outage(fmt.Errorf("jetstream: stream %s: %w", s.Stream, natscheck.Explain(s.forbidden(err, s.leader.Subject("STREAM.INFO")))))
 	}

@@ -69,10 +69,11 @@ func TestHolesOfSchedules(t *testing.T) {
 			}
 			time.Sleep(5 * time.Minute)
 			got, err := g.readAll(r)
+			missing := errors.As(err, new(*MissingError)) && strings.Contains(err.Error(), "schedules")
 			switch {
 			case also == "nothing" && (err != nil || got != "a"+strings.Repeat("d", many+1)):
 				g.Errorf("%d messages %.20q: %v", len(got), got, err)
-			case also != "nothing" && (!errors.As(err, new(*MissingError)) || !strings.Contains(err.Error(), "schedules")):
+			case also != "nothing" && !missing:
 				g.Errorf("error %v", err)
 			}
 		})
