@@ -38,7 +38,7 @@ func TestFirstRules(t *testing.T) {
 	ctx := bolttest.NewContext("lines", 0, 1)
 	ctx.Who.Rules = int(rules.First)
 	under := func() *rowReader {
-		s := lineByLine("in").New().(*rowReader)
+		s := newRowReader(lineByLine("in"))
 		must.Do(t, s.Open(ctx))
 		t.Cleanup(func() { must.Do(t, s.Close()) })
 		return s

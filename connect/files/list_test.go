@@ -257,7 +257,7 @@ func TestTaskWithoutSnapshotTakesTheList(t *testing.T) {
 	restarted := func(source *Source[spout.Spout], index int, run uint64) *rowReader {
 		ctx := bolttest.NewContext("lines", index, 2)
 		ctx.Who.Incarnation, ctx.Who.Run, ctx.Who.Strategy.Name = 2, run, "backtrack"
-		s := source.New().(*rowReader)
+		s := newRowReader(source)
 		must.Do(t, s.Open(ctx))
 		t.Cleanup(func() { must.Do(t, s.Close()) })
 		return s

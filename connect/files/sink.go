@@ -6,7 +6,9 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/connect/files/internal/filesink"
+	"github.com/askback/askback/internal/connector/sink"
 	"github.com/askback/askback/stream"
+	"github.com/askback/askback/tuple"
 )
 
 // An Option changes what Sink and Bolt do.
@@ -88,8 +90,7 @@ func Sink[T any](path string, opts ...Option) stream.Sink[T] {
 // Lists and maps among the values are written as JSON, and nil as nothing. Values are escaped as by Sink, unless
 // the tuple has only one.
 func Bolt(path string, opts ...Option) func() bolt.Bolt {
-	o := optionsOf(opts)
-	return func() bolt.Bolt { return rowWriter{filesink.OfRows(path, o)} }
+	return sink.Bolt(Sink[tuple.Tuple](path, opts...))
 }
 
 func optionsOf(opts []Option) filesink.Options {
@@ -108,15 +109,12 @@ func (f newWriter[T]) New() stream.Writer[T] {
 	return &writer[T]{w.Methods(), w}
 }
 
-// A writer is the sink of one task. It and rowWriter belong to this package, since savepoints know a connector by the
-// package of its writer.
+// A writer is the sink of one task. It belongs to this package, since savepoints know a connector by the package of
+// its writer.
 type writer[V any] struct {
-	filesink.Methods
+	sink.Staging
 	values *filesink.Writer[V]
 }
 
 // Write adds a record.
 func (w *writer[V]) Write(ctx context.Context, v V) error { return w.values.Write(ctx, v) }
-
-// A rowWriter is the sink's bolt of one task.
-type rowWriter struct{ *filesink.RowWriter }

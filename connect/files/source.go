@@ -6,8 +6,10 @@ import (
 	"path/filepath"
 
 	"github.com/askback/askback/connect/files/internal/linesource"
+	"github.com/askback/askback/internal/connector/source"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/stream"
+	"github.com/askback/askback/tuple"
 )
 
 // A Line is one line of a file, or one piece of it if the source cuts long lines.
@@ -22,7 +24,7 @@ type Line struct {
 // changed once a topology runs. The type parameter is what New returns: a stream.Reader[Line], or a spout.Spout.
 type Source[R any] struct {
 	input *linesource.Input
-	task  func(*linesource.Input) R
+	task  func(*lineReader) R
 }
 
 // Lines returns a typed source of the lines of files, for a stream:
@@ -50,17 +52,18 @@ type Source[R any] struct {
 // since. A file that it needs and that is gone, shorter or replaced fails it with ErrChanged. docs/connect/files.md has
 // the limits.
 func Lines(patterns ...string) *Source[stream.Reader[Line]] {
-	return newSource(patterns, func(in *linesource.Input) stream.Reader[Line] { return &lineReader{linesource.NewReader(in)} })
+	return newSource(patterns, func(r *lineReader) stream.Reader[Line] { return r })
 }
 
 // Spout returns the same source for a topology of rows: each line is a tuple of one field.
 //
 //	b.Spout("lines", files.Spout("logs/**/*.txt.gz")).Fields("line")
 func Spout(patterns ...string) *Source[spout.Spout] {
-	return newSource(patterns, func(in *linesource.Input) spout.Spout { return &rowReader{linesource.NewReader(in)} })
+	fill := func(row *tuple.Row, l Line) { row.Bytes(l.Text) }
+	return newSource(patterns, func(r *lineReader) spout.Spout { return source.Spout(r, fill) })
 }
 
-func newSource[R any](patterns []string, task func(*linesource.Input) R) *Source[R] {
+func newSource[R any](patterns []string, task func(*lineReader) R) *Source[R] {
 	return &Source[R]{input: linesource.NewInput(patterns), task: task}
 }
 
@@ -126,7 +129,7 @@ func (s *Source[R]) Total() (files int, bytes int64, err error) {
 }
 
 // New returns the reader of one task.
-func (s *Source[R]) New() R { return s.task(s.input) }
+func (s *Source[R]) New() R { return s.task(&lineReader{linesource.NewReader(s.input)}) }
 
 // lineReader is a task's reader of typed lines.
 type lineReader struct{ *linesource.Reader }
@@ -136,20 +139,6 @@ func (r *lineReader) Next(ctx context.Context, out func(Line)) error {
 	r.Begin(ctx)
 	for r.Scan() {
 		out(Line(r.Place()))
-	}
-	return r.Err()
-}
-
-// rowReader is a task's spout of rows.
-type rowReader struct{ *linesource.Reader }
-
-// Next emits the next lines, about a frame's worth, so that the cost of a call vanishes.
-func (r *rowReader) Next(ctx context.Context, out spout.Emitter) error {
-	r.Begin(ctx)
-	for r.Scan() {
-		if err := out.Row().Bytes(r.Text).Emit(); err != nil {
-			return r.Unemitted(err)
-		}
 	}
 	return r.Err()
 }

@@ -623,9 +623,22 @@ func compressed(t must.T, content []byte) []byte {
 	return b.Bytes()
 }
 
+// A rowReader is the spout of a task, with the insides of its reader.
+type rowReader struct {
+	*linesource.Reader
+	spout spout.Spout
+}
+
+func newRowReader(source *Source[spout.Spout]) *rowReader {
+	r := linesource.NewReader(source.input)
+	return &rowReader{r, source.task(&lineReader{r})}
+}
+
+func (r *rowReader) Next(ctx context.Context, out spout.Emitter) error { return r.spout.Next(ctx, out) }
+
 func opened(t must.T, source *Source[spout.Spout], index, parallel int) *rowReader {
 	t.Helper()
-	s := source.New().(*rowReader)
+	s := newRowReader(source)
 	must.Do(t, s.Open(bolttest.NewContext("lines", index, parallel)))
 	return s
 }

@@ -623,7 +623,7 @@ func TestSinkInDomain(t *testing.T) {
 	check(t, err)
 	c := newStream(t, hub, js, nil)
 	_, c.Conn = serve("leaf", natsd.LeafNodeOpts{Remotes: []*natsd.RemoteLeafOpts{{URLs: natsd.RoutesFromStr(fmt.Sprint("nats://127.0.0.1:", port))}}})
-	if err := Bolt(c, Encoded)().(*rowWriter).Prepare(taskContext(1)); !errors.Is(err, jetstream.ErrStreamNotFound) {
+	if err := newRowWriter(c, Encoded).Prepare(taskContext(1)); !errors.Is(err, jetstream.ErrStreamNotFound) {
 		t.Errorf("without the domain: error %v", err)
 	}
 	c.Domain = "hub"

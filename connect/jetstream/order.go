@@ -8,9 +8,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/askback/askback/internal/bridge"
 	"github.com/askback/askback/internal/connector/sink"
-	"github.com/askback/askback/tuple"
 )
 
 // This file keeps the messages of each subject in order.
@@ -35,19 +33,6 @@ func (s *typedSink[T]) NewKey() func(dst []byte, v T) []byte {
 // NewKey implements stream.KeyedSink: all values have one subject.
 func (s *formattedSink[T]) NewKey() func(dst []byte, v T) []byte {
 	return func(dst []byte, _ T) []byte { return append(dst, s.config.Subject...) }
-}
-
-// TupleKeys implements bridge.KeyedSink: the key of a tuple is its subject.
-func (w *rowWriter) TupleKeys() bridge.NewKey {
-	message, subject := w.message, w.Subject
-	if message == nil {
-		return nil
-	}
-	return func(*tuple.Fields) func([]byte, tuple.Tuple) []byte {
-		return sink.SteadyKey(func(dst []byte, t tuple.Tuple) []byte {
-			return append(dst, cmp.Or(message(t).Subject, subject)...)
-		})
-	}
 }
 
 // A chain is what a task knows for linking its messages.

@@ -34,7 +34,7 @@ type publisher struct {
 	run      *run
 	task     bolt.Task
 	unfit    error    // why no message can be made
-	id       msgid.ID // of a typed sink's next value
+	id       msgid.ID // of the next value
 	original stamp    // of the message from which that value was read, if it keeps its ID; see passOn
 
 	origin   origin // of its messages

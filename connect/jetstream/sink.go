@@ -22,10 +22,7 @@ import (
 //
 // Make a new one for each run.
 func Bolt(c SinkConfig, message func(t tuple.Tuple) Message) func() bolt.Bolt {
-	run := newRun()
-	return func() bolt.Bolt {
-		return &rowWriter{newPublisher(c, run, message != nil), message}
-	}
+	return sink.Bolt(Sink(c, message))
 }
 
 // Encoded makes a message of a whole tuple, as msgpack. Its times are plain timestamps, without their zones.
@@ -67,7 +64,13 @@ func (s *typedSink[T]) New() stream.Writer[T] {
 		passOn := func(ctx context.Context, m Message) error { return p.passOn(ctx, &m, edit(m)) }
 		return &writer[T]{p, any(passOn).(func(context.Context, T) error)}
 	}
-	return &writer[T]{p, func(ctx context.Context, v T) error { return p.publish(ctx, p.id, s.message(v)) }}
+	return &writer[T]{p, func(ctx context.Context, v T) error {
+		m := s.message(v)
+		if t, ok := any(&v).(*tuple.Tuple); ok && t.Err() != nil { // the function has read it wrongly
+			return t.Err()
+		}
+		return p.publish(ctx, p.id, m)
+	}}
 }
 
 // newPublisher is told whether there is a function that makes messages.
@@ -81,33 +84,9 @@ func newPublisher(c SinkConfig, r *run, made bool) *publisher {
 
 var errMessage = errors.New("jetstream: the function that makes messages is nil: give one")
 
-// rowWriter is the bolt of one task.
-type rowWriter struct {
-	*publisher
-	message func(tuple.Tuple) Message
-}
-
-// Identifies implements bolt.Identifier.
-func (*rowWriter) Identifies() {}
-
-// Execute publishes a tuple, and waits while too many messages are unacknowledged.
-func (w *rowWriter) Execute(ctx context.Context, t tuple.Tuple, _ bolt.Emitter) error {
-	m := w.message(t)
-	if err := t.Err(); err != nil {
-		return err
-	}
-	return w.publish(ctx, t.ID(), m)
-}
-
-type writerMethods interface {
-	sink.Methods
-	stream.Identifier
-	bolt.Finisher
-}
-
 // A writer is the typed shell of a publisher; see sink.Methods.
 type writer[T any] struct {
-	writerMethods
+	sink.Sending
 	write func(context.Context, T) error
 }
 

@@ -20,6 +20,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/bolt/bolttest"
+	"github.com/askback/askback/internal/bridge"
 	"github.com/askback/askback/internal/testkit/natstest"
 	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/msgid"
@@ -43,7 +44,7 @@ func testSink(t *testing.T, atOnce bool) {
 	nc, js := embedded(t)
 	beginWith := func(t *testing.T, c SinkConfig, message func(tuple.Tuple) Message, incarnation msgid.Incarnation) *rowWriter {
 		t.Helper()
-		s := Bolt(c, message)().(*rowWriter)
+		s := newRowWriter(c, message)
 		s.run.resendAfter = c.Timeout // this server loses no answer
 		check(t, s.Prepare(taskContext(incarnation)))
 		if atOnce {
@@ -114,10 +115,10 @@ func testSink(t *testing.T, atOnce bool) {
 		c := newStream(t, nc, js, nil)
 		ctx := bolttest.NewContext("sink", 0, 1)
 		ctx.Who.Strategy = bolt.Strategy{Name: "ack", Snapshots: true}
-		s := Bolt(c, func(t tuple.Tuple) Message {
+		s := newRowWriter(c, func(t tuple.Tuple) Message {
 			data, id, _ := strings.Cut(t.String(0), "#")
 			return Message{Data: []byte(data), ID: id}
-		})().(*rowWriter)
+		})
 		s.run.resendAfter = c.Timeout
 		check(t, s.Prepare(ctx))
 		for _, value := range []string{"a", "b", "b", "c#own", "d#own"} {
@@ -176,7 +177,8 @@ func testSink(t *testing.T, atOnce bool) {
 			t.Errorf("error %v, want %v", err, bolt.ErrOutputExists)
 		}
 		check(t, s.Close())
-		next := &rowWriter{newPublisher(c, s.run, true), s.message}
+		next := newRowWriter(c, Field("a"))
+		next.run = s.run
 		check(t, next.Prepare(taskContext(2)))
 		if err := refusal(t, next, 1, "a"); !errors.Is(err, bolt.ErrOutputExists) {
 			t.Errorf("the next incarnation: error %v, want %v", err, bolt.ErrOutputExists)
@@ -285,7 +287,7 @@ func TestPrepareRefuses(t *testing.T) {
 	} {
 		c := good
 		edit(&c)
-		if err := Bolt(c, Encoded)().(*rowWriter).Prepare(taskContext(1)); err == nil || !strings.Contains(err.Error(), says) {
+		if err := newRowWriter(c, Encoded).Prepare(taskContext(1)); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("error %v, want one with %q", err, says)
 		}
 	}
@@ -426,9 +428,23 @@ func newStream(t *testing.T, nc *nats.Conn, js jetstream.JetStream, edit func(*j
 }
 
 // begin returns a sink that is prepared.
+// A rowWriter is the bolt of a task, with the insides of its publisher.
+type rowWriter struct {
+	*publisher
+	bolt.Bolt
+	message func(tuple.Tuple) Message // a test may change it
+}
+
+func newRowWriter(c SinkConfig, message func(tuple.Tuple) Message) *rowWriter {
+	w := &rowWriter{message: message}
+	w.Bolt = Bolt(c, func(t tuple.Tuple) Message { return w.message(t) })()
+	w.publisher = w.Bolt.(bridge.Adapter).Writer().(*writer[tuple.Tuple]).Sending.(*publisher)
+	return w
+}
+
 func begin(t *testing.T, c SinkConfig, incarnation msgid.Incarnation) *rowWriter {
 	t.Helper()
-	s := Bolt(c, Field("a"))().(*rowWriter)
+	s := newRowWriter(c, Field("a"))
 	check(t, s.Prepare(taskContext(incarnation)))
 	return s
 }

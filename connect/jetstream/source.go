@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/connector/source"
 	"github.com/askback/askback/internal/transport/natscheck"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/strategy"
@@ -84,7 +85,23 @@ func Spout(nc *nats.Conn, name string, columns ...Column) *Source[spout.Spout] {
 	}
 	return &Source[spout.Spout]{
 		input: input{nc: nc, stream: name, columns: columns},
-		task:  func(in *input) spout.Spout { return &rowReader{task{input: in}} },
+		task:  func(in *input) spout.Spout { return source.Spout(&messageReader{task: task{input: in}}, in.fill) },
+	}
+}
+
+// fill appends the columns of a message.
+func (in *input) fill(row *tuple.Row, m Message) {
+	for _, c := range in.columns {
+		switch c {
+		case Subject:
+			row.String(m.Subject)
+		case Data:
+			row.Bytes(m.Data)
+		case Seq:
+			row.Uint(m.Seq)
+		case Time:
+			row.Time(m.Time)
+		}
 	}
 }
 

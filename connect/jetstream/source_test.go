@@ -75,6 +75,27 @@ func TestColumns(t *testing.T) {
 }
 
 // A source with an end ends there, though more is written; one without follows.
+// A message or a line that could not be emitted is the next one again.
+func TestNotEmitted(t *testing.T) {
+	nc, js := fixture(t, nil)
+	publish(t, js, "s.a", 1, 3)
+	for _, source := range []*jetstream.Source[spout.Spout]{
+		jetstream.Spout(nc, "s", jetstream.Data).Ends(),
+		jetstream.Spout(nc, "s", jetstream.Data).Ends().Lines(),
+	} {
+		s := open(t, source, 0, 1)
+		err := read(t, s, bolttest.NewEmitter("too", "many"), -1)
+		if err == nil || !strings.Contains(err.Error(), "emit message 1 of stream s") {
+			t.Fatalf("error %v, want that of the first message", err)
+		}
+		out := bolttest.NewEmitter("data")
+		if err := read(t, s, out, -1); err != io.EOF {
+			t.Fatal(err)
+		}
+		wantNumbers(t, out, sequence(1, 3))
+	}
+}
+
 func TestEndsAndFollows(t *testing.T) {
 	t.Parallel()
 	nc, js := fixture(t, nil)

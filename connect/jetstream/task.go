@@ -20,8 +20,7 @@ import (
 	"github.com/askback/askback/spout"
 )
 
-// task reads one task's part of the input. It is the core of the typed source and of the spout. Messages reach it through its
-// reader, so Next never waits for the network.
+// task reads one task's part of the input. Messages reach it through its reader, so Next never waits for the network.
 type task struct {
 	*input
 	index, parallel int
@@ -295,7 +294,7 @@ func (r *messageReader) Next(ctx context.Context, out func(Message)) error {
 			m.header = withoutOrders(m.header)
 		}
 		id := m.header.Get(nats.MsgIdHdr)
-		if r.lines && r.rules.LinesHaveIDs() {
+		if r.lines && len(r.columns) == 0 && r.rules.LinesHaveIDs() { // no column has the id
 			id = r.lineID(m, id)
 		}
 		if r.rules.MessageTimesInUTC() {
@@ -332,30 +331,8 @@ func (r *messageReader) lineID(m *message, inHeader string) string {
 	return r.ids.String()[at:]
 }
 
-// rowReader is a task's spout of rows.
-type rowReader struct{ task }
-
-// Next emits what has come and belongs to this task.
-func (r *rowReader) Next(ctx context.Context, out spout.Emitter) error {
-	r.begin(ctx)
-	for r.scan() {
-		m, row := &r.batch.messages[0], out.Row()
-		for _, c := range r.columns {
-			switch c {
-			case Subject:
-				row.String(m.subject)
-			case Data:
-				row.Bytes(r.text)
-			case Seq:
-				row.Uint(m.seq)
-			case Time:
-				row.Time(m.time)
-			}
-		}
-		if err := row.Emit(); err != nil {
-			r.present = false
-			return fmt.Errorf("emit message %d of stream %s: at byte %d: %w", m.seq, r.stream, r.offset, err)
-		}
-	}
-	return r.why
+// Unemitted implements source.Stoppable.
+func (r *messageReader) Unemitted(err error) error {
+	r.present, r.room = false, 0
+	return fmt.Errorf("emit message %d of stream %s: at byte %d: %w", r.batch.messages[0].seq, r.stream, r.offset, err)
 }

@@ -90,7 +90,7 @@ func TestTypedSink(t *testing.T) {
 	begin := func(t *testing.T, c SinkConfig, incarnation msgid.Incarnation) *writer[order] {
 		t.Helper()
 		s := Sink(c, func(o order) Message { return Message{Data: []byte(o.text), ID: o.id} }).New().(*writer[order])
-		s.writerMethods.(*publisher).run.resendAfter = c.Timeout // this server loses no answer
+		s.Sending.(*publisher).run.resendAfter = c.Timeout // this server loses no answer
 		check(t, s.Prepare(taskContext(incarnation)))
 		return s
 	}
@@ -110,7 +110,7 @@ func TestTypedSink(t *testing.T) {
 		data, err := one.Snapshot()
 		check(t, err)
 		write(t, one, 3, "or", "not", "to") // published, but no snapshot covers them
-		check(t, one.writerMethods.(*publisher).settle(t.Context(), 0))
+		check(t, one.Sending.(*publisher).settle(t.Context(), 0))
 		two := begin(t, c, 2)
 		check(t, two.Restore(data))
 		write(t, two, 3, "or", "not", "to", "be")
@@ -129,7 +129,7 @@ func TestTypedSink(t *testing.T) {
 		one := begin(t, c, 1)
 		write(t, one, 1, "to")
 		merged(one)
-		check(t, one.writerMethods.(*publisher).settle(t.Context(), 0)) // no snapshot covers them
+		check(t, one.Sending.(*publisher).settle(t.Context(), 0)) // no snapshot covers them
 		two := begin(t, c, 2)
 		merged(two)
 		write(t, two, 1, "to", "or")
@@ -178,7 +178,7 @@ func TestOutage(t *testing.T) {
 	if err := s.Execute(context.Background(), numbered(t, 2, "b"), nil); !bolt.IsOutage(err) {
 		t.Errorf("a tuple while the server is away: error %v, want an outage", err)
 	}
-	if err := Bolt(c, Field("a"))().(*rowWriter).Prepare(taskContext(2)); !bolt.IsOutage(err) {
+	if err := newRowWriter(c, Field("a")).Prepare(taskContext(2)); !bolt.IsOutage(err) {
 		t.Errorf("Prepare while the server is away: error %v, want an outage", err)
 	}
 	ctx, stop := context.WithCancel(t.Context())

@@ -93,7 +93,7 @@ func life(c Config, ctx bolt.Context, step func(string)) (err error) {
 		}
 		_ = s.(io.Closer).Close()
 	}()
-	db := databaseOf(s)
+	db := &coreOf(s).db
 	db.step = step
 	if err := s.(bolt.Preparer).Prepare(ctx); err != nil {
 		return err
@@ -120,9 +120,9 @@ func life(c Config, ctx bolt.Context, step func(string)) (err error) {
 	return nil
 }
 
-func databaseOf(b bolt.Bolt) *database {
-	if s, ok := b.(*held); ok {
-		return &s.db
+func coreOf(b bolt.Bolt) *core {
+	if _, holds := b.(bolt.Committer); holds {
+		return &heldOf(b).core
 	}
-	return &b.(*direct).db
+	return &directOf(b).core
 }

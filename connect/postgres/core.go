@@ -5,11 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/base/failure"
 	"github.com/askback/askback/internal/connector/sink"
 	"github.com/askback/askback/msgid"
+	"github.com/askback/askback/tuple"
 )
 
 // core is what the two modes of the sink share: the connection, the position, the gathered rows.
@@ -19,9 +21,10 @@ type core struct {
 	db     database
 	rt     *sink.Runtime
 	mode   mode
-	fields fields  // of a Bolt
-	typed  *values // of a Sink
-	unfit  error   // of the type of values
+	fields fields   // of a Bolt
+	typed  *values  // of a Sink
+	unfit  error    // of the type of values
+	id     msgid.ID // of the next value; zero for a Sink with Hold
 
 	deleted string // the table of held deletes, quoted; "" if there is none
 
@@ -143,13 +146,32 @@ func (s *core) Save(*sink.Saved) (*string, error) {
 	return new(s.db.owner + markOf(s.position)), s.db.refused
 }
 
-// put takes the row that read makes. It reads also one that it skips, so that a bad tuple is one on a
+// readFrom has the sink make its rows of the value to which place points: a tuple, or a struct.
+func (s *core) readFrom(place any) error {
+	if t, ok := place.(*tuple.Tuple); ok {
+		s.fields.place = t
+		return s.Delete.takes(reflect.TypeFor[tuple.Tuple]())
+	}
+	s.typed = &values{place: reflect.ValueOf(place).Elem()}
+	return s.typed.derive(&s.Config)
+}
+
+// read makes the row of the value in place.
+func (s *core) read() error {
+	if s.typed != nil {
+		return s.typed.read(&s.rows)
+	}
+	s.id = s.fields.place.ID() // with Hold too, so that an error names the tuple
+	return s.fields.read(&s.rows)
+}
+
+// put takes the row of the value in place. It reads also one that it skips, so that a bad tuple is one on a
 // replay too.
-func (s *core) put(ctx context.Context, id msgid.ID, read func(*rows) error) error {
+func (s *core) put(ctx context.Context) error {
 	if err := s.rt.Own(ctx); err != nil {
 		return err
 	}
-	err := read(&s.rows)
+	err := s.read()
 	if errors.Is(err, errUnfit) { // the column may have been widened
 		if err := s.reviewTypes(ctx); err != nil {
 			return bolt.Outage(err)
@@ -161,7 +183,7 @@ func (s *core) put(ctx context.Context, id msgid.ID, read func(*rows) error) err
 	if err := s.checkCollation(); err != nil {
 		return err
 	}
-	return s.mode.take(ctx, id)
+	return s.mode.take(ctx, s.id)
 }
 
 // gather is the end of take.

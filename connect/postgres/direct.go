@@ -18,7 +18,6 @@ import (
 type direct struct {
 	core
 	sink.Positioned
-	id   msgid.ID  // of a typed sink's next value
 	sums sink.Sums // after the gathered rows
 
 	counted msgid.Set // by the snapshot that it was restored from
@@ -33,9 +32,6 @@ func (s *direct) Prepare(ctx bolt.Context) error {
 	}
 	return s.prepare(&s.Runtime, s)
 }
-
-// Identifies implements bolt.Identifier.
-func (*direct) Identifies() {}
 
 // Identify implements stream.Identifier.
 func (s *direct) Identify(id msgid.ID) { s.id = id }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/bolt/bolttest"
+	"github.com/askback/askback/internal/bridge"
 	"github.com/askback/askback/internal/testkit/pgtest"
 	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/msgid"
@@ -121,10 +122,10 @@ func TestSink(t *testing.T) {
 		c := w.table(t, "n bigint, word text")
 		one := w.task(t, c, 1)
 		row(t, one, 1, int64(1), "old")
-		claimed := make(chan *direct, 1)
+		claimed := make(chan *directBolt, 1)
 		err := one.db.advance(t.Context(), "", one.textOf(one.After(one.ids, nil)), func(tx transaction) error {
 			go func() {
-				s := Bolt(c)().(*direct)
+				s := directOf(Bolt(c)())
 				if err := s.Prepare(contextOf(2)); err != nil {
 					t.Error(err)
 				}
@@ -207,8 +208,8 @@ func TestSink(t *testing.T) {
 				t.Errorf("error %v, want %v for good", err, bolt.ErrOutputExists)
 			}
 		}
-		other := func(run uint64, incarnation msgid.Incarnation) (*direct, error) {
-			s := Bolt(c)().(*direct)
+		other := func(run uint64, incarnation msgid.Incarnation) (*directBolt, error) {
+			s := directOf(Bolt(c)())
 			t.Cleanup(func() { _ = s.Close() })
 			return s, s.Prepare(contextOfRun(run, incarnation))
 		}
@@ -343,7 +344,7 @@ func TestConfig(t *testing.T) {
 		`key "b" is none of the columns`:          {Open: open, Table: "t", Columns: Columns("a"), Key: []string{"b"}},
 		"task sink.0, table t: open: no such dat": {Open: open, Table: "t", Columns: Columns("a")},
 	} {
-		if err := Bolt(c)().(*direct).Prepare(contextOf(1)); err == nil || !strings.Contains(err.Error(), text) {
+		if err := directOf(Bolt(c)()).Prepare(contextOf(1)); err == nil || !strings.Contains(err.Error(), text) {
 			t.Errorf("error %v, want one with %s", err, text)
 		}
 	}
@@ -432,9 +433,29 @@ func (w *world) has(t *testing.T, c Config, want string) {
 	}
 }
 
-func (w *world) task(t *testing.T, c Config, incarnation msgid.Incarnation) *direct {
+// The bolts of the two modes, with their insides.
+type (
+	directBolt struct {
+		*direct
+		bolt.Bolt
+	}
+	heldBolt struct {
+		*held
+		bolt.Bolt
+	}
+)
+
+func directOf(b bolt.Bolt) *directBolt {
+	return &directBolt{b.(bridge.Adapter).Writer().(*directWriter[tuple.Tuple]).core, b}
+}
+
+func heldOf(b bolt.Bolt) *heldBolt {
+	return &heldBolt{b.(bridge.Adapter).Writer().(*heldWriter[tuple.Tuple]).core, b}
+}
+
+func (w *world) task(t *testing.T, c Config, incarnation msgid.Incarnation) *directBolt {
 	t.Helper()
-	s := Bolt(c)().(*direct)
+	s := directOf(Bolt(c)())
 	t.Cleanup(func() { _ = s.Close() })
 	check(t, s.Prepare(contextOf(incarnation)))
 	return s

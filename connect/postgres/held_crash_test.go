@@ -21,15 +21,15 @@ func TestHeldCrashes(t *testing.T) {
 	suite.System(t)
 	t.Parallel()
 	w := newWorld(t)
-	for name, end := range map[string]func(*play, *held){
+	for name, end := range map[string]func(*play, *heldBolt){
 		// The process dies. Its transaction is rolled back.
-		"process": func(*play, *held) { panic(died{}) },
+		"process": func(*play, *heldBolt) { panic(died{}) },
 		// The server ends the session. The sink tries again.
-		"session": func(p *play, _ *held) {
+		"session": func(p *play, _ *heldBolt) {
 			p.w.until(p.t, "SELECT count(pg_terminate_backend(pid)) = 0 FROM pg_stat_activity WHERE application_name = 'held'")
 		},
 		// The process is paused, its successor runs to the end, and then it goes on, until it dies.
-		"pause": func(p *play, s *held) {
+		"pause": func(p *play, s *heldBolt) {
 			if !nightly.Long() {
 				p.hastenTimeout(s)
 			}
@@ -39,7 +39,7 @@ func TestHeldCrashes(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			for at := 1; ; at++ {
-				p := newPlay(t, w, uint64(at), func(p *play, s *held, step int) {
+				p := newPlay(t, w, uint64(at), func(p *play, s *heldBolt, step int) {
 					if step == at {
 						end(p, s)
 					}
@@ -61,7 +61,7 @@ func TestHeldCrashes(t *testing.T) {
 	t.Run("process, again and again", func(t *testing.T) {
 		seed := uint64(time.Now().UnixNano())
 		for i := range uint64(20) {
-			p := newPlay(t, w, seed+i, func(p *play, s *held, step int) {
+			p := newPlay(t, w, seed+i, func(p *play, s *heldBolt, step int) {
 				if p.chance.IntN(20) == 0 {
 					panic(died{})
 				}
@@ -83,7 +83,7 @@ type play struct {
 	w      *world
 	c      Config
 	chance *rand.Rand
-	at     func(p *play, s *held, step int)
+	at     func(p *play, s *heldBolt, step int)
 	step   int
 
 	incarnation msgid.Incarnation // the newest
@@ -92,7 +92,7 @@ type play struct {
 	want        []string          // the rows that are before it
 }
 
-func newPlay(t *testing.T, w *world, seed uint64, at func(*play, *held, int)) *play {
+func newPlay(t *testing.T, w *world, seed uint64, at func(*play, *heldBolt, int)) *play {
 	c := holding(w.table(t, "n bigint, word text"))
 	c.Batch = 2
 	c.Open = func() (*sql.DB, error) { return sql.Open("pgx", w.pg.DSN()+" application_name=held") }
@@ -101,7 +101,7 @@ func newPlay(t *testing.T, w *world, seed uint64, at func(*play, *held, int)) *p
 
 // hastenTimeout checks that the server would end a transaction of a paused sink after half the
 // sink's Timeout, and has it do so at once. The nightly run waits for it instead.
-func (p *play) hastenTimeout(s *held) {
+func (p *play) hastenTimeout(s *heldBolt) {
 	const setting = "idle_in_transaction_session_timeout"
 	var limit string
 	check(p.t, s.db.conn.QueryRowContext(p.t.Context(), "SHOW "+setting).Scan(&limit))
@@ -120,7 +120,7 @@ func (p *play) hastenTimeout(s *held) {
 func (p *play) run() (again bool) {
 	p.incarnation++
 	mine := p.incarnation
-	s := Bolt(p.c)().(*held)
+	s := heldOf(Bolt(p.c)())
 	doing := func(string) {
 		p.step++
 		p.at(p, s, p.step)
@@ -182,7 +182,7 @@ func (p *play) shuffled() [][]int {
 }
 
 // row gives the sink a number, marked with the incarnation.
-func (p *play) row(s *held, n int) string {
+func (p *play) row(s *heldBolt, n int) string {
 	mark := fmt.Sprintf("by-%d", s.db.task.Incarnation)
 	row(p.t, s, n, int64(n), mark)
 	return fmt.Sprint(n, " ", mark)

@@ -194,7 +194,7 @@ func TestHeld(t *testing.T) {
 		c.Batch = 1
 		one := w.held(t, c, 1)
 		ctx := contextOf(1)
-		two := Bolt(holding(c))().(*held)
+		two := heldOf(Bolt(holding(c))())
 		check(t, two.Prepare(other{ctx}))
 		defer two.Close()
 		row(t, one, 1, int64(1), "x")
@@ -260,7 +260,7 @@ func TestHeld(t *testing.T) {
 		row(t, s, 1, int64(1), "x")
 		snapshot(t, s)
 		check(t, s.Commit())
-		other := Bolt(holding(c))().(*held)
+		other := heldOf(Bolt(holding(c))())
 		if err := errors.Join(other.Prepare(contextOfRun(2, 1)), other.Close()); !errors.Is(err, bolt.ErrOutputExists) {
 			t.Errorf("error %v, want %v", err, bolt.ErrOutputExists)
 		}
@@ -351,9 +351,9 @@ func (o other) Task() bolt.Task {
 	return t
 }
 
-func (w *world) held(t *testing.T, c Config, incarnation msgid.Incarnation) *held {
+func (w *world) held(t *testing.T, c Config, incarnation msgid.Incarnation) *heldBolt {
 	t.Helper()
-	s := Bolt(holding(c))().(*held)
+	s := heldOf(Bolt(holding(c))())
 	t.Cleanup(func() { _ = s.Close() })
 	check(t, s.Prepare(contextOf(incarnation)))
 	return s
@@ -374,7 +374,7 @@ func (w *world) exec(t *testing.T, statement string) {
 	check(t, err)
 }
 
-func snapshot(t *testing.T, s *held) []byte {
+func snapshot(t *testing.T, s *heldBolt) []byte {
 	t.Helper()
 	data, err := s.Snapshot()
 	check(t, err)

@@ -10,10 +10,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/askback/askback/internal/bridge"
 	"github.com/askback/askback/internal/codec/wire"
 	"github.com/askback/askback/internal/connector/sink"
-	"github.com/askback/askback/tuple"
 )
 
 // NewKey implements stream.KeyedSink for an upsert.
@@ -21,43 +19,35 @@ import (
 // The senders know no types of columns, and a replay must not depend on these. So the bytes leave out
 // what a column may ignore. Keys that differ only in that share a task, which harms no order.
 func (s typedSink[T]) NewKey() func(dst []byte, v T) []byte {
-	c, place := &s.config, new(T)
-	row := values{place: reflect.ValueOf(place).Elem()}
-	if len(c.Key) == 0 || row.derive(c) != nil || c.normalize() != nil { // Verify reports these
+	place := new(T)
+	c := core{Config: s.config}
+	if len(c.Key) == 0 || c.readFrom(place) != nil || c.normalize() != nil { // Verify reports these
 		return nil
 	}
-	var fields []reflect.Value
+	var columns []int
 	for _, name := range c.Key {
-		fields = append(fields, row.columns[c.column(name)])
+		columns = append(columns, c.column(name))
 	}
-	return sink.SteadyKey(func(dst []byte, v T) []byte {
+	key := func(dst []byte, v T) []byte {
 		*place = v
-		for _, f := range fields {
-			dst = append(appendKey(dst, f), ',')
+		for _, i := range columns {
+			dst = append(c.appendColumn(dst, i), ',')
 		}
 		return dst
-	})
+	}
+	if c.typed == nil { // no user code makes the key of a tuple
+		return key
+	}
+	return sink.SteadyKey(key)
 }
 
-// TupleKeys implements bridge.KeyedSink for an upsert of Bolt. Its keys leave out what those of NewKey do.
-func (s *core) TupleKeys() bridge.NewKey {
-	c := s.Config
-	if len(c.Key) == 0 || c.normalize() != nil { // Verify reports that
-		return nil
+// appendColumn appends the key of one column of the value in place.
+func (s *core) appendColumn(dst []byte, i int) []byte {
+	if s.typed != nil {
+		return appendKey(dst, s.typed.columns[i])
 	}
-	return func(fields *tuple.Fields) func([]byte, tuple.Tuple) []byte {
-		var at []int
-		for _, name := range c.Key {
-			col := c.Columns[c.column(name)]
-			at = append(at, fields.Index(cmp.Or(col.Field, col.Name)))
-		}
-		return func(dst []byte, t tuple.Tuple) []byte {
-			for _, i := range at {
-				dst = append(appendEncodedKey(dst, t.Raw(i)), ',')
-			}
-			return dst
-		}
-	}
+	t, col := *s.fields.place, &s.Columns[i]
+	return appendEncodedKey(dst, t.Raw(t.Fields().Index(cmp.Or(col.Field, col.Name))))
 }
 
 // appendEncodedKey is appendKey for a field of a tuple. It is nil if the tuple lacks it, which the sink's task reports.

@@ -217,7 +217,7 @@ func TestPolicies(t *testing.T) {
 
 	t.Run("a gap stays until a stored snapshot covers it", func(t *testing.T) {
 		c := w.table(t, "n bigint CHECK (n <> 2), word text")
-		give := func(s *direct, seq int) error {
+		give := func(s *directBolt, seq int) error {
 			s.Gather()
 			if err := s.Execute(t.Context(), numbered(t, seq, seq, "x"), nil); err != nil {
 				return err
@@ -225,7 +225,7 @@ func TestPolicies(t *testing.T) {
 			_, err := s.Flush(t.Context())
 			return err
 		}
-		stored := func(s *direct) {
+		stored := func(s *directBolt) {
 			finish(t, s)
 			s.Stored()
 		}

@@ -31,12 +31,14 @@ type rows struct {
 
 // fields are which field of a tuple goes to each column; nil: it is not known yet.
 type fields struct {
-	of *tuple.Fields // inputs may have them in different orders
-	at []int
+	place *tuple.Tuple  // the one that is being written
+	of    *tuple.Fields // inputs may have them in different orders
+	at    []int
 }
 
-// read makes the row of r the values of a tuple.
-func (f *fields) read(r *rows, t tuple.Tuple) error {
+// read makes the row of r the values of the tuple in place.
+func (f *fields) read(r *rows) error {
+	t := *f.place
 	if f.of == nil || f.of != t.Fields() {
 		f.of, f.at = nil, f.at[:0]
 		for _, col := range r.of.Columns {
@@ -49,7 +51,7 @@ func (f *fields) read(r *rows, t tuple.Tuple) error {
 		}
 		f.of = t.Fields()
 	}
-	r.row, r.deletes = r.row[:0], r.of.Delete.holds != nil && r.of.Delete.holds(new(t))
+	r.row, r.deletes = r.row[:0], r.of.Delete.holds != nil && r.of.Delete.holds(f.place)
 	for k, i := range f.at {
 		if r.ignores(k) {
 			r.row = append(r.row, nil)

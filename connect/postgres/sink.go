@@ -11,11 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/connector/sink"
 	rowtype "github.com/askback/askback/internal/row"
-	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/stream"
 )
 
@@ -54,53 +52,40 @@ func (typedSink[T]) Exact() {}
 // New returns the writer of one task.
 func (s typedSink[T]) New() stream.Writer[T] {
 	place := new(T)
-	row, c := &values{place: reflect.ValueOf(place).Elem()}, core{Config: s.config}
-	c.typed = row
-	if c.unfit = row.derive(&c.Config); c.Hold {
+	c := core{Config: s.config}
+	c.unfit = c.readFrom(place)
+	if c.Hold {
 		h := &held{core: c}
-		return &heldWriter[T]{h, h, place, row}
+		return &heldWriter[T]{h, h, place}
 	}
 	d := &direct{core: c}
-	return &directWriter[T]{d, d, place, row}
+	return &directWriter[T]{d, d, place}
 }
 
 // The typed shells of the two modes; see sink.Methods.
 type (
-	directMethods interface {
-		sink.Methods
-		bolt.Ticker
-		bolt.Finisher
-		stream.Identifier
-	}
 	directWriter[T any] struct {
-		directMethods
+		sink.Batching
 		core  *direct
 		place *T
-		row   *values
-	}
-	heldMethods interface {
-		sink.Methods
-		bolt.Ticker
-		bolt.Committer
 	}
 	heldWriter[T any] struct {
-		heldMethods
+		sink.Holding
 		core  *held
 		place *T
-		row   *values
 	}
 )
 
 // Write implements stream.Writer.
 func (w *directWriter[T]) Write(ctx context.Context, v T) error {
 	*w.place = v
-	return w.core.put(ctx, w.core.id, w.row.read)
+	return w.core.put(ctx)
 }
 
 // Write implements stream.Writer.
 func (w *heldWriter[T]) Write(ctx context.Context, v T) error {
 	*w.place = v
-	return w.core.put(ctx, msgid.ID{}, w.row.read)
+	return w.core.put(ctx)
 }
 
 // values makes rows of structs. Each is copied to one place, whose fields the columns read.

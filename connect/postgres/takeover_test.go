@@ -3,7 +3,6 @@ package postgres
 import (
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -15,7 +14,6 @@ import (
 	"github.com/askback/askback"
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/bolt/bolttest"
-	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/internal/connector/sink"
 	"github.com/askback/askback/internal/jobdir"
 	"github.com/askback/askback/internal/savepoint"
@@ -171,13 +169,10 @@ func TestHeldTableHasTheTypesOfTheTarget(t *testing.T) {
 func inspect(t *testing.T, c Config) error {
 	ctx := bolttest.NewContext("out", 0, 1)
 	ctx.Who.Job = "earlier"
-	s := Bolt(c)().(interface {
-		bolt.Preparer
-		gather.Heir
-		io.Closer
-	})
-	check(t, s.Prepare(ctx))
-	return errors.Join(s.Inspect(t.Context()), s.Close())
+	b := Bolt(c)()
+	check(t, b.(bolt.Preparer).Prepare(ctx))
+	s := coreOf(b)
+	return errors.Join(s.rt.Inspect(t.Context()), s.Close())
 }
 
 func TestProbationTestsTheRightToWrite(t *testing.T) {

@@ -12,6 +12,12 @@ type KeyedSink interface {
 	TupleKeys() NewKey
 }
 
+// An Adapter is a bolt that is made of the writer of a typed sink.
+type Adapter interface {
+	KeyedSink
+	Writer() any
+}
+
 // A NewKey makes, for one sending task, the function that appends the key of a tuple with these fields to dst. The key
 // must follow from the tuple alone. A tuple for which it appends nothing has no key.
 type NewKey func(*tuple.Fields) func(dst []byte, t tuple.Tuple) []byte

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/bridge"
 	"github.com/askback/askback/internal/connector/gather"
 	"github.com/askback/askback/internal/operator/contract"
 	"github.com/askback/askback/internal/savepoint"
@@ -44,9 +45,17 @@ func (s *step) describeSink(d *savepoint.Step) {
 		d.Leaves, d.Staged = w.Leaves()
 	}
 	if w, ok := s.User.(savepoint.Named); ok {
-		d.Lasting = w.LastingName()
-		d.Connector, _, _ = strings.Cut(strings.TrimPrefix(fmt.Sprintf("%T", w), "*"), ".")
+		d.Lasting, d.Connector = w.LastingName(), connectorOf(w)
 	}
+}
+
+// connectorOf returns the name by which savepoints know a sink's connector: that of the package of its writer.
+func connectorOf(writer any) string {
+	if a, ok := writer.(bridge.Adapter); ok {
+		writer = a.Writer()
+	}
+	name, _, _ := strings.Cut(strings.TrimPrefix(fmt.Sprintf("%T", writer), "*"), ".")
+	return name
 }
 
 // stuckTable stands for the state of such a sink. So its job has savepoints, and only the user can leave it behind.

@@ -1,7 +1,8 @@
 // Package sink is the runtime of all sinks that write exactly once (docs/design/sinks.md). It knows no type
 // of values and does no I/O. A connector implements Output, embeds the type of its mode, and puts a
 // generic shell on top that adds Write. Package gather is the contract with the task. All that is
-// optional is a field of Capabilities, which a connector declares by one method.
+// optional is a field of Capabilities, which a connector declares by one method. Bolt makes a
+// bolt of such a shell.
 //
 // # Mode one: a position within each commit
 //

@@ -14,15 +14,24 @@ import (
 // Methods are what tasks and operators look for in a reader, beside Next. A generic reader embeds
 // them, and not its core: each method of what it embeds is compiled again for each type.
 type Methods interface {
+	basicMethods
+	followerMethods
+}
+
+type basicMethods interface {
 	Position(dst []byte) []byte
 	Seek(position []byte) error
 	spout.Opener
-	spout.Lagger
 	spout.Progresser
-	spout.Releaser
 	savepoint.Carrier
-	reading.Capable
 	io.Closer
+}
+
+// followerMethods are those that a reader can lack if its input always ends.
+type followerMethods interface {
+	spout.Lagger
+	spout.Releaser
+	reading.Capable
 }
 
 type typedReader[T any] struct {

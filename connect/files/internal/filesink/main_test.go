@@ -5,8 +5,11 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/format"
+	"github.com/askback/askback/internal/bridge"
+	"github.com/askback/askback/internal/connector/sink"
 	"github.com/askback/askback/internal/testkit/suite"
 	"github.com/askback/askback/stream"
+	"github.com/askback/askback/tuple"
 )
 
 func TestMain(m *testing.M) {
@@ -27,8 +30,17 @@ func Write[T any](f format.Format[T], path string, opts ...Option) stream.Sink[T
 }
 
 func Bolt(path string, opts ...Option) func() bolt.Bolt {
-	o := OptionsOf(opts)
-	return func() bolt.Bolt { return OfRows(path, o) }
+	newBolt := sink.Bolt(Sink[tuple.Tuple](path, opts...))
+	return func() bolt.Bolt {
+		b := newBolt()
+		return &RowWriter{b.(bridge.Adapter).Writer().(*writer[tuple.Tuple]).out, b}
+	}
+}
+
+// A RowWriter is the bolt of a task, with the insides of its output.
+type RowWriter struct {
+	*output
+	bolt.Bolt
 }
 
 type newWriter[T any] func() *Writer[T]
@@ -39,6 +51,6 @@ func (f newWriter[T]) New() stream.Writer[T] {
 }
 
 type writer[T any] struct {
-	Methods
+	sink.Staging
 	*Writer[T]
 }

@@ -6,11 +6,9 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/internal/connector/parts"
 	"github.com/askback/askback/internal/connector/sink"
 	"github.com/askback/askback/internal/stored/rules"
-	"github.com/askback/askback/tuple"
 )
 
 // An Option changes what a sink does.
@@ -66,13 +64,6 @@ func OptionsOf(opts []Option) Options {
 	return o
 }
 
-// Methods are those of a task that do not depend on the type of its values.
-type Methods interface {
-	sink.Methods
-	bolt.Finisher
-	bolt.RenameSafe
-}
-
 // A Writer makes records of the values of one task, and adds them to its output.
 type Writer[V any] struct {
 	out    *output
@@ -83,22 +74,18 @@ type Writer[V any] struct {
 	folder []byte
 }
 
-// OfValues returns a task's writer of files.Sink.
-func OfValues[V any](path string, o Options) *Writer[V] { return lineWriter(path, o, formatterOf[V]) }
-
-// OfRows returns a task's bolt of files.Bolt.
-func OfRows(path string, o Options) *RowWriter {
-	w := lineWriter(path, o, tupleFormatter)
-	return &RowWriter{w.out, w}
-}
-
 // Methods returns the rest of what a task calls.
-func (w *Writer[V]) Methods() Methods { return w.out }
+func (w *Writer[V]) Methods() sink.Staging { return w.out }
 
 // Path returns the path of the sink.
 func (w *Writer[V]) Path() string { return w.out.path }
 
-func lineWriter[V any](path string, o Options, derive func(*Options) (formatter[V], error)) *Writer[V] {
+// OfValues returns a task's writer of files.Sink, or of files.Bolt if V is tuple.Tuple.
+func OfValues[V any](path string, o Options) *Writer[V] {
+	derive, ofTuples := any(tupleFormatter).(func(*Options) (formatter[V], error))
+	if !ofTuples {
+		derive = formatterOf[V]
+	}
 	out := &output{Options: o, path: path}
 	w := &Writer[V]{out: out}
 	out.derive = func() (err error) {
@@ -148,15 +135,4 @@ func (w *Writer[V]) Write(ctx context.Context, v V) (err error) {
 		return err
 	}
 	return w.out.add(w.folder, w.line)
-}
-
-// A RowWriter is the sink's bolt of one task.
-type RowWriter struct {
-	*output
-	rows *Writer[tuple.Tuple]
-}
-
-// Execute adds a line.
-func (w *RowWriter) Execute(ctx context.Context, t tuple.Tuple, _ bolt.Emitter) error {
-	return w.rows.Write(ctx, t)
 }

@@ -25,8 +25,7 @@ import (
 	"github.com/askback/askback/tuple"
 )
 
-// A Reader is one task's part of the input: the files numbered index, index+parallel, index+2*parallel … It is the core
-// of the typed source and of the spout.
+// A Reader is one task's part of the input: the files numbered index, index+parallel, index+2*parallel …
 type Reader struct {
 	lineOptions
 	Input           *Input
@@ -342,9 +341,9 @@ func (r *Reader) Place() Line {
 	return Line{Text: r.Text, File: r.File.Path, Number: r.above + 1, Offset: r.Lines.Offset()}
 }
 
-// Unemitted names the line that could not be emitted. It is the next one again.
+// Unemitted implements source.Stoppable.
 func (r *Reader) Unemitted(err error) error {
-	r.size = 0
+	r.size, r.room = 0, 0
 	return fmt.Errorf("emit line %d of %s: %w", r.above+1, r.File.Path, err)
 }
 
