@@ -44,6 +44,10 @@ type chain struct {
 	refusals []error
 	fields   map[string][]string // of the streams of a spout or a bolt
 
+	// See route, and meaning.Operator.
+	needsOrderOf []string
+	orders       map[string]meaning.Order
+
 	pointwise bool  // see planTime
 	releases  bool  // see releasesWhenIdle
 	follows   *node // the windows whose clock its first step follows; see planClock

@@ -121,6 +121,7 @@ func stateless(port operator.Push) *operator.Part {
 func (o *chain) meaning() *meaning.Operator {
 	m := &meaning.Operator{Identifies: writesAs[Identifier](o.nodes[0]), Warnings: o.warnings, Refusals: o.refusals}
 	m.Display, m.Releases = o.display(), o.releases
+	m.Assigns, m.NeedsOrderOf, m.Orders = o.assigns(), o.needsOrderOf, o.orders
 	m.Watches = o.nodes[0].table != nil && o.nodes[0].table.Watches > 0
 	for _, n := range o.nodes {
 		if s := n.meaning(); s.Kind != "" {

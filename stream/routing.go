@@ -27,11 +27,15 @@ type heritage struct {
 	dealt          bool   // some have no key, since Rebalance has given up their order
 	oneKey         *node  // the step at which all values of a task came to count as one key
 	ended          string // an edge on their way at which order ends undeclared, in words, with the remedy
+
+	rows []string // the spouts and bolts whose order some still have
 }
 
 func (h heritage) and(other heritage) heritage {
+	rows := slices.Concat(h.rows, other.rows)
+	slices.Sort(rows)
 	return heritage{h.keyed || other.keyed, h.keyless || other.keyless, h.dealt || other.dealt,
-		cmp.Or(h.oneKey, other.oneKey), cmp.Or(h.ended, other.ended)}
+		cmp.Or(h.oneKey, other.oneKey), cmp.Or(h.ended, other.ended), slices.Compact(rows)}
 }
 
 // checkInOrder rejects what operator.InOrder rules out.
@@ -62,6 +66,9 @@ func (c *compiler) route() {
 			c.refuse(n, "it writes by key, and a key may end on a stale value, since order ends before it: %s",
 				in.ended)
 		}
+		if n.keepsLastOfKey() {
+			c.of[n].needsOrderOf = append(c.of[n].needsOrderOf, in.rows...)
+		}
 		for _, o := range n.outputs {
 			c.heritage[o] = n.bequeath(o, in)
 		}
@@ -72,9 +79,16 @@ func (c *compiler) route() {
 }
 
 // passThrough gives the streams of a spout or a bolt their heritage. Its tuples have no key that a step knows, only the
-// order of their task. A bolt declares its groupings, so one that ends order counts as Rebalance does.
+// order of their task. Package topology keeps that order through a bolt's Shuffle, so it is told what the bolt reads.
 func (c *compiler) passThrough(n *node) {
-	h := heritage{keyless: true}
+	for _, in := range c.of[n].inputs {
+		if in.from.orders == nil {
+			in.from.orders = map[string]meaning.Order{}
+		}
+		h := c.heritage[in.stream.from]
+		in.from.orders[in.streamName()] = meaning.Order{Of: h.rows, Ended: h.ended}
+	}
+	h := heritage{keyless: true, rows: []string{n.name}}
 	for e := range n.edges {
 		if e.grouping != rebalance {
 			h.ended = cmp.Or(h.ended, c.heritage[e.from].ended)
@@ -100,7 +114,7 @@ func (c *compiler) cross(e edge, n *node) heritage {
 	switch {
 	case in == nil: // a call
 	case e.grouping == keyed:
-		h = heritage{keyed: true, ended: h.ended}
+		h = heritage{keyed: true, ended: h.ended, rows: h.rows}
 		if e.from.dead || e.from.node.standsIn { // the task emits them, and knows no key
 			in.route = operator.Route{Key: e.key.OfValues, Forward: true, Always: true}
 		}
@@ -166,7 +180,7 @@ func (n *node) bequeath(o *output, in heritage) heritage {
 		in.keyless, in.dealt, in.oneKey = false, false, n
 	}
 	if o == n.outputs[0] && n.ordersResults() || o == n.revisions {
-		in.ended = ""
+		in.ended, in.rows = "", nil
 	}
 	return in
 }

@@ -122,6 +122,8 @@ type (
 		name     string
 		pick     PickFunc
 		pickMany MulticastFunc
+
+		rebalances bool // it is a Shuffle by Node.Rebalance
 	}
 )
 
@@ -144,7 +146,17 @@ func (n *Node) Stream(name string, fields ...string) *Node {
 }
 
 // Shuffle reads from in turn: each task gets as many tuples as any other.
+//
+// It gives way to a sink that writes by key, where a key would end on a stale value. The sink gets each key in one
+// task. On the way to it, each sending task keeps to one task of the reader, and the plan warns if that leaves some
+// without work. That way begins at the last bolt that has fields and reads by a grouping such as GroupBy or Global.
 func (n *Node) Shuffle(from string) *Node { return n.read(input{from: from, grouping: Shuffle}) }
+
+// Rebalance is a Shuffle that declares that the order of the tuples does not matter. It deals them out in turn also
+// before a sink that writes by key.
+func (n *Node) Rebalance(from string) *Node {
+	return n.read(input{from: from, grouping: Shuffle, rebalances: true})
+}
 
 // LocalOrShuffle reads from in turn like Shuffle, but each source task prefers the tasks that run in its own worker, if
 // there are any, to save hops. The tasks are loaded evenly only if every worker has as many of them for each source task in

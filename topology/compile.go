@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
-	"github.com/askback/askback/internal/bridge"
 	"github.com/askback/askback/internal/stored/meaning"
 	"github.com/askback/askback/internal/stored/rules"
 	"github.com/askback/askback/msgid"
@@ -46,6 +45,9 @@ func (b *Builder) BuildWith(x *Extension, s bolt.Strategy) (*Plan, error) {
 	}
 	c.cycles()
 	c.deadLetters()
+	if len(c.errs) == 0 {
+		c.keepOrder()
+	}
 	if x != nil && len(c.errs) == 0 {
 		c.extend(x)
 	}
@@ -172,9 +174,6 @@ func (c *compiler) compose(at Error, made any) {
 	if typed, ok := made.(meaning.Describer); ok {
 		o.typed = typed.Meaning()
 	}
-	if sink, ok := made.(bridge.KeyedSink); ok {
-		o.keys = sink.TupleKeys()
-	}
 	of, ok := made.(bolt.Composition)
 	if !ok {
 		return
@@ -290,12 +289,16 @@ func (c *compiler) sample(at Error, n *Node) {
 		c.fail(at, "the bolt's factory returned nil: it must return a new bolt each time")
 		return
 	}
-	c.plan.Operators[len(c.plan.Operators)-1].Sample = b
+	o := c.plan.Operators[len(c.plan.Operators)-1]
+	o.Sample = b
 	if closer, ok := b.(io.Closer); ok {
 		defer guard(func() { _ = closer.Close() })
 	}
 	c.compose(at, b)
 	c.methods(n, b)
+	if o.typed == nil {
+		o.findKeys(b)
+	}
 	_, composed := b.(bolt.Composition)
 	if _, ticks := b.(bolt.Ticker); n.ticks && !ticks && composed {
 		c.fail(at, "Tick(%v), but none of its steps has a method Tick(context.Context, time.Time, bolt.Emitter) error: add it, or drop Tick", n.op.Tick)
@@ -398,6 +401,7 @@ func (c *compiler) inputs(o *Operator, n *Node) {
 		e := &Edge{
 			From: s.Operator, Stream: s, To: o, Input: len(o.Inputs), Step: in.step,
 			Grouping: in.grouping, Fields: c.key(at, in, s), Name: in.name, Pick: in.pick, PickMany: in.pickMany,
+			rebalances: in.rebalances,
 		}
 		if in.grouping == Custom || in.grouping == Multicast {
 			c.custom(at, in)

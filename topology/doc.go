@@ -23,6 +23,7 @@
 // The groupings:
 //
 //	Shuffle         one task after another
+//	Rebalance       the same, also where a sink that writes by key would have Shuffle keep the order
 //	LocalOrShuffle  one task after another of those in the same worker, or of all if none is
 //	GroupBy         equal keys to the same task
 //	PartialKey      each key to one of its two tasks, whichever has been sent less

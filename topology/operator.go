@@ -51,10 +51,15 @@ type Operator struct {
 
 	Tasks []*Task // by index of their alias
 
-	refusals []error // see Plan.Refusal
+	refusals []error  // see Plan.Refusal
+	warnings []string // see Plan.Warnings
 
 	typed *meaning.Operator // of an operator of package stream; it is hashed in place of Semantics, Tick and the fields
-	keys  bridge.NewKey     // of a bolt that writes by key
+
+	// Of a bolt; see findKeys.
+	writesByKey bool          // it, or a part of it
+	keys        bridge.NewKey // nil unless it does so by the very tuples that it reads
+	stateless   bool
 }
 
 // TimedUnder reports whether the logs of the operator's tasks have a place for timers, under the rules r (see bolt.Task.Rules). It is for

@@ -66,6 +66,7 @@ func (t *Task) Sink() bool {
 // Warnings lists what delays results or leaves tasks without work. Each names a step and the remedy.
 func (p *Plan) Warnings() (all []string) {
 	for _, o := range p.Operators {
+		all = append(all, o.warnings...)
 		if o.typed != nil {
 			all = append(all, o.typed.Warnings...)
 		}

@@ -42,6 +42,9 @@ type Edge struct {
 	Step string
 
 	streams []tuple.Stream // of From, as To knows them
+
+	rebalances bool // a bolt has subscribed by Node.Rebalance
+	forward    bool // each task of From keeps to one task of a bolt; see order.go
 }
 
 // Targets returns how many tasks of To can be sent to: the first only for Global, else all of them.
@@ -58,12 +61,15 @@ func (e *Edge) Routing() string {
 	if e.bySinkKey() {
 		return meaning.BySinkKey
 	}
+	if e.forward {
+		return meaning.Forward
+	}
 	return e.typed().Routing
 }
 
-// EndsOrder reports whether values of package stream are dealt out in turn, so that those of one key or partition may
-// overtake each other.
-func (e *Edge) EndsOrder() bool { return e.typed().EndsOrder }
+// EndsOrder reports whether values of package stream, or tuples by Rebalance, are dealt out in turn, so that those of
+// one key or partition may overtake each other.
+func (e *Edge) EndsOrder() bool { return e.typed().EndsOrder || e.rebalances && e.To.Parallel > 1 }
 
 func (e *Edge) typed() meaning.Input {
 	if e.To.typed == nil || e.Input >= len(e.To.typed.Inputs) {

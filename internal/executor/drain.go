@@ -93,8 +93,8 @@ func (e *Executor) publishOrders(in *incarnation, proven uint64) {
 	i.Quiesced, i.Holders, e.rests = 0, nil, 0
 	if now, is := in.core.Quiesced(); is && !in.killed.Load() {
 		i.Quiesced, i.QuiescePositions, i.Holders = now, migrate.Positions(in.core.Status()), in.core.Holders()
-		i.Unsure = e.rules.ShufflesForwardEdges() && e.opt.Config.Plan.Strategy.KeepsIDs() &&
-			in.core.UnsureOfWritten() && rerouted(e.opt.Config.Task.Operator, map[*topology.Operator]bool{})
+		i.Unsure = !e.rules.RoutesTuplesBySinkKey() && e.opt.Config.Plan.Strategy.KeepsIDs() &&
+			in.core.UnsureOfWritten() && rerouted(e.opt.Config.Task.Operator, e.rules, map[*topology.Operator]bool{})
 		if in.core.Rests() {
 			e.rests = i.Incarnation
 		}
@@ -132,10 +132,12 @@ func (e *Executor) readsFirst(i *Info) bool {
 	return call.Method != "" && call.For >= longRead
 }
 
-// rerouted reports whether the latest rules send values over other channels on their way to an operator.
-func rerouted(o *topology.Operator, seen map[*topology.Operator]bool) bool {
+// rerouted reports whether the latest rules send values over other channels than r on their way to an operator.
+func rerouted(o *topology.Operator, r rules.Rules, seen map[*topology.Operator]bool) bool {
 	seen[o] = true
 	return slices.ContainsFunc(o.Inputs, func(e *topology.Edge) bool {
-		return e.Routing() != "" && o.Parallel > 1 || !seen[e.From] && rerouted(e.From, seen)
+		sender := e.From.Tasks[0].Alias
+		changes := r.ShufflesForwardEdges() || e.Aim(sender, int(r)) == nil && e.Aim(sender, int(rules.Latest)) != nil
+		return changes && e.Routing() != "" && o.Parallel > 1 || !seen[e.From] && rerouted(e.From, r, seen)
 	})
 }

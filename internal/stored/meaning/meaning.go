@@ -23,6 +23,16 @@ type Operator struct {
 	Display  Display
 	Watches  bool // it ticks only to watch the mirror of a table, which earlier rules did not
 	Releases bool // it emits held values when its sources are idle, although it has no CloseIdle
+	Assigns  bool // one of its steps assigns event time
+
+	NeedsOrderOf []string         // the spouts and bolts on whose order one of its steps depends, since it writes by key
+	Orders       map[string]Order // of the streams that bolts read, by their names
+}
+
+// An Order describes on what the order of a stream's values depends.
+type Order struct {
+	Of    []string // the spouts and bolts whose order they still have
+	Ended string   // an edge on their way at which order ends undeclared, in words, with the remedy
 }
 
 // A Display is topology.Display, before its texts are made safe to show.
