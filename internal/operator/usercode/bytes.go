@@ -1,14 +1,19 @@
 package usercode
 
-import "reflect"
+import (
+	"reflect"
+
+	"github.com/askback/askback/tuple"
+)
 
 // MayKeepBytes reports whether a bolt of the user's has a field, or keyed state, in which a []byte fits. It does not
-// look into the structs of other packages, such as clients and buffers: these copy what they keep.
+// look into the structs of other packages, such as clients and buffers: these copy what they keep. What a function has
+// captured cannot be seen, so one that is given bytes or a tuple may keep them, as that of bolt.Func.
 func MayKeepBytes(b any) bool {
-	if !OfUser(b) {
+	t := reflect.TypeOf(b)
+	if !OfUser(b) && t.Kind() != reflect.Func {
 		return false
 	}
-	t := reflect.TypeOf(b)
 	s := byteSearch{home: pointee(t).PkgPath(), seen: map[reflect.Type]bool{}}
 	return s.finds(t, false)
 }
@@ -27,6 +32,12 @@ func (s byteSearch) finds(t reflect.Type, element bool) bool {
 	switch t.Kind() {
 	case reflect.Interface:
 		return t.NumMethod() == 0
+	case reflect.Func:
+		for in := range t.Ins() {
+			if in == reflect.TypeFor[tuple.Tuple]() || s.finds(in, true) {
+				return true
+			}
+		}
 	case reflect.Slice:
 		return t.Elem().Kind() == reflect.Uint8 || s.finds(t.Elem(), true)
 	case reflect.Array, reflect.Map, reflect.Chan:

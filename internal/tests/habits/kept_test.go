@@ -93,3 +93,35 @@ func TestKeptBytesStayAsTheyAre(t *testing.T) {
 		wantCause(t, run(t, b), "")
 	}
 }
+
+// A hooked is a bolt that hands the bytes of its tuples to a function.
+type hooked struct{ each func(word []byte) }
+
+func (h hooked) Execute(_ context.Context, t tuple.Tuple, _ bolt.Emitter) error {
+	h.each(t.Bytes(0))
+	return nil
+}
+
+func TestBytesThatAFunctionKeepsStayAsTheyAre(t *testing.T) {
+	const n = 50_000
+	var kept [][]byte
+	keep := hooked{func(word []byte) { kept = append(kept, word) }}
+	for name, factory := range map[string]func() bolt.Bolt{
+		"Func":    bolt.Func(keep.Execute),
+		"chained": bolt.Chain("first", newPassing).Fields("word").Then("second", bolt.Func(keep.Execute)).New,
+		"field":   func() bolt.Bolt { return keep },
+	} {
+		kept = nil
+		words := spout.Generate(n, func(i int64, out spout.Emitter) error { return out.Emit(wordOf(i)) })
+		b := topology.New("habit")
+		b.Spout("in", words).Fields("word")
+		b.Bolt("x", factory).Shuffle("in")
+		wantCause(t, run(t, b), "")
+		for i := range int64(n) {
+			if string(kept[i]) != wordOf(i) {
+				t.Errorf("%s: word %d has changed", name, i)
+				break
+			}
+		}
+	}
+}
