@@ -94,7 +94,7 @@ func TestCallsOfAnOperator(t *testing.T) {
 	all := []string{
 		"value 1", "write 1", "value 1", "write 1",
 		"tick", "write 100", "tick again", "sink's tick",
-		"end", "write 200", "end again", "sink's tick", "sink's finish",
+		"tick", "write 100", "tick again", "end", "write 200", "end again", "sink's tick", "sink's finish",
 	}
 	steps := map[string]string{"write": "out", "sink's": "out", "value": "noting", "tick": "noting", "end": "noting"}
 	for i, fails := range append([]string{""}, all...) {
@@ -142,7 +142,7 @@ func TestTicksOfOtherSteps(t *testing.T) {
 	in.Send(Num{Key: "a"}, Num{Key: "a"})
 	h.Advance(time.Second)
 	h.Finish()
-	if want := []string{"tick", "write 100", "value 2", "write 2", "sink's finish"}; !slices.Equal(j.calls, want) {
+	if want := []string{"tick", "write 100", "value 2", "write 2", "tick", "write 100", "sink's finish"}; !slices.Equal(j.calls, want) {
 		t.Errorf("calls %q, want %q\n%s", j.calls, want, h.Plan())
 	}
 }

@@ -36,23 +36,25 @@ import (
 // saved as those of a bolt are, or in its snapshot, as a bolt.Snapshotter. Its methods must be deterministic: time and
 // chance come from the Context. If P has a method Open(*Context) error, it is called first.
 //
-// One goroutine calls all methods of a processor. An error fails the topology unless the step declares another policy.
+// One goroutine calls all methods of a processor. The job fails if out is called between these calls, or by two
+// goroutines at once. An error fails the topology unless the step declares another policy.
 func Process[P, Out any](name string, new func() P, inputs ...Input[P, Out]) Stream[Out] {
 	all := make([]input, len(inputs))
 	for i := range inputs {
 		all[i] = inputs[i].input
 	}
-	o := addProcess(name, operator.TypeOf[Out](), all, new != nil, func(to operator.Push) (out, p any) {
-		return operator.ByValue[Out](to), new()
-	})
+	start := func(by *operator.Outlet, to operator.Push) (out, p any) { return operator.Lend[Out](by, to), new() }
+	o := addProcess(name, operator.TypeOf[Out](), all, new != nil, start)
 	var processor P
 	_, o.node.inOrder = any(processor).(operator.InOrder)
 	return streamOf[Out](o)
 }
 
-// addProcess adds the step of a Process. Start makes the function that emits and the processor of a
-// task. Has tells that the function for the latter is not nil.
-func addProcess(name string, typ *operator.Type, inputs []input, has bool, start func(operator.Push) (out, p any)) *output {
+// A processStart makes the function that emits and the processor of a task.
+type processStart func(*operator.Outlet, operator.Push) (out, p any)
+
+// addProcess adds the step of a Process. Has tells that the function that makes its processors is not nil.
+func addProcess(name string, typ *operator.Type, inputs []input, has bool, start processStart) *output {
 	var t *Topology
 	for _, in := range inputs {
 		t = cmp.Or(t, in.t)
@@ -98,9 +100,10 @@ func addProcess(name string, typ *operator.Type, inputs []input, has bool, start
 		t.reject(name, "the function that makes its processors is nil")
 	}
 	n.make = func(x site) *operator.Part {
-		next, p := start(x.push(out))
+		spec := x.process(takes)
+		next, p := start(spec.Outlet, x.push(out))
 		c := &Context{x: x, out: next, processor: p, tags: map[*tagging]any{}}
-		run, part := process.New(x.Host, x.process(takes), func(ctx bolt.Context) error {
+		run, part := process.New(x.Host, spec, func(ctx bolt.Context) error {
 			c.Context = ctx
 			if o, ok := p.(openedProcessor); ok {
 				return o.Open(c)
@@ -108,6 +111,7 @@ func addProcess(name string, typ *operator.Type, inputs []input, has bool, start
 			return nil
 		})
 		c.run, part.Writer, part.User = run, closing(p), p
+		part.LastTick = len(ticks) > 0
 		part.Tick = func(now time.Time) {
 			for _, in := range ticks {
 				run.Besides(func() error { return in.tick(c, now) })
@@ -133,7 +137,7 @@ func addProcess(name string, typ *operator.Type, inputs []input, has bool, start
 func (x site) process(takes []input) process.Spec {
 	n, nodes := x.node, x.chain.nodes
 	s := process.Spec{Trust: trustOf(n), Clocked: n.clocked, InTime: n.clocked || n.hasEventTime(), CloseIdle: n.closeIdle, HasPolicy: n.hasPolicy(),
-		Interleaves: x.chain.interleaves(), Overtaken: n.overtaken,
+		Interleaves: x.chain.interleaves(), Overtaken: n.overtaken, Outlet: x.NewOutlet(),
 		First: nodes[slices.IndexFunc(nodes, func(n *node) bool { return n.keeps })] == n}
 	if n.clocked {
 		s.Tick = n.tick
@@ -218,6 +222,9 @@ func inputOf[P, T, Out any](t *Topology, in port, f func(P, *Context, T, func(Ou
 
 // OnTick calls f on an interval of at least a millisecond. The time is recorded: a restored task is ticked at the same
 // place with the same time.
+//
+// When all inputs have ended f is called once more, before OnEnd, with a time up to one interval ahead. A drain gives
+// no such call: what the processor holds stays in its state.
 func OnTick[P, Out any](every time.Duration, f func(p P, c *Context, now time.Time, out func(Out)) error) Input[P, Out] {
 	tick := func(c *Context, now time.Time) error { return f(processorOf[P](c), c, now, c.out.(func(Out))) }
 	return Input[P, Out]{input{every: every, tick: tick, none: f == nil}}

@@ -25,7 +25,7 @@ func NewTag[T any](name string) Tag[T] {
 func (t Tag[T]) Emit(c *Context, v T) {
 	next, ok := c.tags[t.tagging].(func(T))
 	if !ok {
-		next = operator.ByValue[T](c.side(t.tagging))
+		next = operator.Lend[T](c.run.Outlet, c.side(t.tagging))
 		c.tags[t.tagging] = next
 	}
 	next(v)

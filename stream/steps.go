@@ -121,24 +121,27 @@ func Filter[T any](in Stream[T], name string, keep func(T) bool) Stream[T] {
 	return streamOf[T](out)
 }
 
-// FlatMap returns the stream of the values that f passes to out, any number for each of its arguments. Out must not be kept
-// after the call, and a []byte given to it need not stay as it is after out has returned. Its other duties are those of
-// Map's function.
+// FlatMap returns the stream of the values that f passes to out, any number for each of its arguments. The job fails
+// if out is called after f has returned, or by two goroutines at once. A []byte given to out need not stay as it is
+// after out has returned. The other duties of f are those of Map's function.
 func FlatMap[T, U any](in Stream[T], name string, f func(v T, out func(U))) Stream[U] {
 	n := in.t.reader(name, step, in.from, operator.TypeOf[T](), f != nil)
 	out := n.computes(operator.TypeOf[U]())
 	n.piecemeal = true
 	n.make = func(x site) *operator.Part {
-		to := x.push(out)
-		next, held := operator.ByValue[U](to), newHolder(x, out.typ, to)
-		hold := operator.ByValue[U](held.port())
+		to, outlet := x.push(out), x.NewOutlet()
+		next, held := operator.Lend[U](outlet, to), newHolder(x, out.typ, to)
+		hold := operator.Lend[U](outlet, held.port())
 		of := func(v T) {
+			outlet.Open()
 			if !x.Holds() {
 				f(v, next)
+				outlet.Shut()
 				return
 			}
 			held.begin()
 			f(v, hold)
+			outlet.Shut()
 			held.end(true)
 		}
 		p := operator.InPlace(func(v *T) {
@@ -146,7 +149,9 @@ func FlatMap[T, U any](in Stream[T], name string, f func(v T, out func(U))) Stre
 				of(*v)
 				return
 			}
+			outlet.Open()
 			f(*v, next)
+			outlet.Shut()
 		})
 		p.Of = of
 		return stateless(p)
@@ -160,9 +165,9 @@ func TryFlatMap[T, U any](in Stream[T], name string, f func(ctx context.Context,
 	out := n.computes(operator.TypeOf[U]())
 	n.piecemeal = true
 	n.make = func(x site) *operator.Part {
-		to := x.push(out)
-		next, held := operator.ByValue[U](to), newHolder(x, out.typ, to)
-		hold := operator.ByValue[U](held.port())
+		to, outlet := x.push(out), x.NewOutlet()
+		next, held := operator.Lend[U](outlet, to), newHolder(x, out.typ, to)
+		hold := operator.Lend[U](outlet, held.port())
 		return stateless(operator.InPlace(func(v *T) {
 			if x.Failed() {
 				return
@@ -172,7 +177,9 @@ func TryFlatMap[T, U any](in Stream[T], name string, f func(ctx context.Context,
 				emit = hold
 				held.begin()
 			}
+			outlet.Open()
 			err := f(x.Context(), *v, emit)
+			outlet.Shut()
 			if holds {
 				held.end(err == nil)
 			}

@@ -95,7 +95,7 @@ func (x *Instance) Tick(ctx context.Context, now time.Time, out bolt.Emitter) er
 	return x.err
 }
 
-// TickAtEnd implements contract.EndTicker, for the writers.
+// TickAtEnd implements contract.EndTicker, for the writers and processors.
 func (x *Instance) TickAtEnd(now time.Time) { x.lastTick = now }
 
 // Finish implements bolt.Finisher.
@@ -103,6 +103,9 @@ func (x *Instance) Finish(ctx context.Context, out bolt.Emitter) error {
 	x.begin(ctx, out)
 	for _, p := range x.steps {
 		x.at = &place{step: p.Name}
+		if p.LastTick && !x.lastTick.IsZero() {
+			p.Tick(x.lastTick)
+		}
 		if p.Finish != nil {
 			p.Finish()
 		}

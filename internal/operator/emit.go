@@ -61,7 +61,9 @@ func (t *Type) emit(h Host, s Stream) Push {
 	}
 	p := Push{At: e.value()}
 	if e.form.IsBytes() && e.key != nil && e.key.Bytes != nil {
-		p.Of = e.word(ByValue[[]byte](p))
+		slow := p
+		p.Lent = func(o *Outlet) func([]byte) { return e.word(o, Lend[[]byte](o, slow)) }
+		p.Of = p.Lent(new(Outlet))
 	}
 	return p
 }
@@ -146,11 +148,11 @@ func (e *emitting) row(v Ref) error {
 // is read once, for its hash and its tuple. Others go to slow.
 //
 //go:noinline
-func (e *emitting) word(slow func([]byte)) func([]byte) {
+func (e *emitting) word(o *Outlet, slow func([]byte)) func([]byte) {
 	keyOf, own := e.key.Bytes, true
 	return func(v []byte) {
 		r, n := e.route, len(v)
-		if r == nil || !own || e.x.err != nil || uint(n-1) >= short.Max {
+		if r == nil || !own || o.state != 0 || e.x.err != nil || uint(n-1) >= short.Max {
 			slow(v)
 			return
 		}
@@ -159,6 +161,7 @@ func (e *emitting) word(slow func([]byte)) func([]byte) {
 			slow(v)
 			return
 		}
+		o.state = outletBusy
 		lo, hi := short.Halves(v)
 		target := r.OfHash(short.Hash(lo, hi, n))
 		l, to := r.Lanes[target], (*[2 + short.Max]byte)(e.aside[:])
@@ -184,6 +187,7 @@ func (e *emitting) word(slow func([]byte)) func([]byte) {
 				e.unsent(err, e.typ, RefTo(&word))
 			}
 		}
+		o.Leave()
 	}
 }
 

@@ -25,6 +25,11 @@ func (x *Instance) TicksSink() bool {
 	})
 }
 
+// TicksAtEnd reports whether a step has a use for a last tick.
+func (x *Instance) TicksAtEnd() bool {
+	return x.TicksSink() || slices.ContainsFunc(x.steps, func(s *step) bool { return s.LastTick })
+}
+
 // GateSinks has gate called before each value of a sink. It may wait. If it reports false, the sink
 // does not get the value. Nil removes the gate.
 func (x *Instance) GateSinks(gate func() bool) { x.gate = gate }

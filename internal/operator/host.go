@@ -26,6 +26,8 @@ type Part struct {
 	Tick    func(now time.Time)
 	Finish  func()
 
+	LastTick bool // Tick is called once more when the input has ended, before Finish
+
 	// Advance takes the progress of event time, or of processing time for a step that goes by that.
 	Advance func(now int64)
 	// Over emits at eventtime.Over what Finish would emit when the input ends.

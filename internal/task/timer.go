@@ -26,7 +26,7 @@ func (d *timer) runTimer() {
 // a time at which the next one could have come, so that a bolt which looks at the age of a batch lets go of it.
 func (l *loop) tickAtEnd() bool {
 	op := l.cfg.Task.Operator
-	if op.Tick == 0 || op.System || !l.cfg.Rules.TicksAtEnd() || l.op.typed != nil && !l.op.typed.TicksSink() {
+	if op.Tick == 0 || op.System || !l.cfg.Rules.TicksAtEnd() || l.op.typed != nil && !l.op.typed.TicksAtEnd() {
 		return true
 	}
 	at := int64(l.recorded(recovery.DeterminantTime, uint64(l.cfg.Now().UnixNano()))) + int64(op.Tick)

@@ -28,10 +28,16 @@ func Combine(x operator.Host, s Spec, form combine.Partial, next func(operator.R
 	in := operator.Push{At: func(v operator.Ref) { add(key.Text(v), v) }}
 	if bytes := key.Bytes; bytes != nil {
 		own := new([]byte)
-		in.Of = func(v []byte) {
-			*own = v
-			add(bytes(v), operator.RefTo(own))
+		in.Lent = func(o *operator.Outlet) func([]byte) {
+			return func(v []byte) {
+				if o.Enter() {
+					*own = v
+					add(bytes(v), operator.RefTo(own))
+					o.Leave()
+				}
+			}
 		}
+		in.Of = in.Lent(new(operator.Outlet))
 	}
 	p := c.Part(x)
 	p.Ports, p.Tick = []operator.Push{in}, func(time.Time) { c.Flush() }

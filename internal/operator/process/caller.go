@@ -46,7 +46,9 @@ func (p *Task) call(l *lane, v operator.Ref) error {
 		p.journal.Begin()
 	}
 	lent := p.loans.Len()
+	p.Outlet.Open()
 	err := l.call(v)
+	p.Outlet.Shut()
 	p.loans.Return(lent)
 	p.caller.ForNobody()
 	switch {

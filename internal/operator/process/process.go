@@ -19,9 +19,10 @@ import (
 type Spec struct {
 	Ports     []Port
 	Trust     operator.Trust
-	Tick      time.Duration // its interval, if the step goes by processing time; else 0
-	Clocked   bool          // it does
-	InTime    bool          // time passes in the step: it has an input with event time, or is Clocked
+	Outlet    *operator.Outlet // of all its outputs; open during each call of the processor
+	Tick      time.Duration    // its interval, if the step goes by processing time; else 0
+	Clocked   bool             // it does
+	InTime    bool             // time passes in the step: it has an input with event time, or is Clocked
 	CloseIdle bool
 	HasPolicy bool // a failed value is tried again or given up
 
@@ -201,7 +202,10 @@ func (p *Task) Besides(call func() error) {
 		return
 	}
 	p.begin()
-	if err := call(); err != nil {
+	p.Outlet.Open()
+	err := call()
+	p.Outlet.Shut()
+	if err != nil {
 		p.x.Fail(p.x.Named(err))
 	}
 }

@@ -104,7 +104,9 @@ func (t *Timers) ring(number uint64, text string, at int64) error {
 	}
 	t.Times.Delete(text)
 	lent := t.p.loans.Len()
+	t.p.Outlet.Open()
 	err := t.fire(time.Unix(0, at).UTC())
+	t.p.Outlet.Shut()
 	t.p.loans.Return(lent)
 	return err
 }

@@ -105,3 +105,54 @@ func TestLastBatchOfAWriter(t *testing.T) {
 		t.Errorf("%d of 25 numbers are written; %v", flushed.Load(), err)
 	}
 }
+
+// A batchProcessor holds numbers until its next tick.
+type batchProcessor struct{ held []int64 }
+
+func (p *batchProcessor) take(_ *stream.Context, n int64, _ func(int64)) error {
+	p.held = append(p.held, n)
+	return nil
+}
+
+func (p *batchProcessor) tick(_ *stream.Context, _ time.Time, out func(int64)) error {
+	for _, n := range p.held {
+		out(n)
+	}
+	p.held = nil
+	return nil
+}
+
+func batched(name string, in stream.Stream[int64]) stream.Stream[int64] {
+	return stream.Process(name, func() *batchProcessor { return new(batchProcessor) },
+		stream.On(in, (*batchProcessor).take), stream.OnTick(time.Hour, (*batchProcessor).tick))
+}
+
+func TestLastBatchOfAProcess(t *testing.T) {
+	timed := func(name string, in stream.Stream[int64]) stream.Stream[int64] {
+		return stream.AssignTime(in, name, func(n int64) time.Time { return time.Unix(1e9+n, 0) }, 0)
+	}
+	counted := func(in stream.Stream[int64]) stream.Stream[int64] {
+		counts := stream.Window(stream.KeyBy(in, same), stream.Tumbling(time.Hour)).DropLate().Count("count")
+		return stream.Map(counts, "key", func(r stream.Result[int64, int64]) int64 { return r.Key })
+	}
+	for name, declare := range map[string]func(stream.Stream[int64]) stream.Stream[int64]{
+		"two in a row": func(in stream.Stream[int64]) stream.Stream[int64] { return batched("b", batched("a", in)) },
+		"by processing time": func(in stream.Stream[int64]) stream.Stream[int64] {
+			return batched("a", in.ByProcessingTime())
+		},
+		"before a window": func(in stream.Stream[int64]) stream.Stream[int64] {
+			return counted(timed("time", batched("a", in)))
+		},
+		"with event time, before a window": func(in stream.Stream[int64]) stream.Stream[int64] {
+			return counted(timed("again", batched("a", timed("time", in))))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			top, x := stream.New("habit"), new(table)
+			stream.To(declare(stream.From(top, "in", stream.Generate(25, same))), "out", x)
+			if err := run(t, top); err != nil || x.writes != 25 {
+				t.Errorf("%d of 25 numbers are written; %v", x.writes, err)
+			}
+		})
+	}
+}
