@@ -142,7 +142,8 @@ func TestTicksOfOtherSteps(t *testing.T) {
 	in.Send(Num{Key: "a"}, Num{Key: "a"})
 	h.Advance(time.Second)
 	h.Finish()
-	if want := []string{"tick", "write 100", "value 2", "write 2", "tick", "write 100", "sink's finish"}; !slices.Equal(j.calls, want) {
+	want := []string{"tick", "write 100", "value 2", "write 2", "tick", "write 100", "sink's finish"}
+	if !slices.Equal(j.calls, want) {
 		t.Errorf("calls %q, want %q\n%s", j.calls, want, h.Plan())
 	}
 }

@@ -41,7 +41,7 @@ func Same[I any](a, b I) bool {
 type Push struct {
 	At func(Ref) // takes a value in place, and may change it; the caller does not read it afterwards
 	Of any       // a func(T) that takes a value, or the []Push that each take it; nil: it would do no more than At
-	// Lent, if not nil, makes Of with the check of an outlet built in, for values that are one []byte. That saves a call.
+	// Lent, if not nil, makes Of for a []byte with the check of an outlet built in, which saves a call.
 	Lent func(*Outlet) func([]byte)
 	// Each, if not nil, is At for all values of a batch. It neither emits nor fails the call.
 	Each func(*Batch)

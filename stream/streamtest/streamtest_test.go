@@ -246,7 +246,9 @@ func TestAdvance(t *testing.T) {
 	h.Kill("clock")
 	h.Advance(time.Millisecond)
 	h.Finish()
-	equal(t, out.Values(), []string{"a 0s 0s", "tick 10s 10s", "tick 20s 20s", "b 25s 25s", "c 29.999s 29.999s", "tick 30s 30s"})
+	equal(t, out.Values(), []string{
+		"a 0s 0s", "tick 10s 10s", "tick 20s 20s", "b 25s 25s", "c 29.999s 29.999s", "tick 30s 30s", "tick 40s 30s",
+	})
 	equal(t, h.Now().Sub(at), 30*time.Second)
 	if err := failure(t, func(t testing.TB) { streamtest.New(t).Advance(-1) }); !strings.Contains(err, "does not go back") {
 		t.Error(err)
@@ -282,7 +284,7 @@ func TestTicksUnderKills(t *testing.T) {
 		if len(got) > 0 && got[0] == "a 10s 10s" {
 			got[0] = "a 0s 0s" // all were killed before any record of it was durable: it is consumed for the first time, later
 		}
-		equal(t, got, []string{"a 0s 0s", "tick 10s 10s", "b 10s 10s", "tick 20s 20s"})
+		equal(t, got, []string{"a 0s 0s", "tick 10s 10s", "b 10s 10s", "tick 20s 20s", "tick 35s 25s"})
 	}, streamtest.WithTime(epoch))
 }
 

@@ -21,7 +21,8 @@ func init() { All = append(All, ended("ended_bolt", endedBolt), ended("ended_ste
 
 func ended(shape string, build func(*Env) topology.Topology) Scenario {
 	return Scenario{
-		Shape: shape, Strategy: strategy.Backtrack, Outside: NATS, Prepare: relay.Prepare, Build: build, Got: gotMessages,
+		Shape: shape, Strategy: strategy.Backtrack, Outside: NATS,
+		Prepare: relay.Prepare, Build: build, Got: gotMessages,
 		Want: func(size int64) []string { return append(relay.Want(size), line("total", summed*(summed-1)/2)) },
 	}
 }
