@@ -51,7 +51,7 @@ func rows(numbers int64, sink func(*topology.Builder) *topology.Node) topology.T
 	b.Bolt("square", bolt.Func(func(_ context.Context, t tuple.Tuple, out bolt.Emitter) error {
 		pause()
 		return out.Row().Int(t.Int(0)).Int(t.Int(0) * t.Int(0)).Emit()
-	})).Parallel(2).Shuffle("numbers").Fields("n", "square")
+	})).Parallel(2).Rebalance("numbers").Fields("n", "square")
 	sink(b).Parallel(2).Shuffle("square")
 	return held{b, release}
 }
