@@ -184,7 +184,7 @@ func (w *upserter) Execute(ctx context.Context, t tuple.Tuple, _ bolt.Emitter) e
 }
 
 func (*upserter) TupleKeys() bridge.NewKey {
-	return func(*tuple.Fields) func([]byte, tuple.Tuple) []byte {
+	return func() func([]byte, tuple.Tuple) []byte {
 		return func(dst []byte, t tuple.Tuple) []byte { return append(dst, t.Bytes(2)...) }
 	}
 }

@@ -18,15 +18,15 @@ type Adapter interface {
 	Writer() any
 }
 
-// A NewKey makes, for one sending task, the function that appends the key of a tuple with these fields to dst. The key
-// must follow from the tuple alone. A tuple for which it appends nothing has no key.
-type NewKey func(*tuple.Fields) func(dst []byte, t tuple.Tuple) []byte
+// A NewKey makes, for one sending task, the function that appends the key of a tuple to dst. The key must follow from
+// the tuple alone. A tuple for which it appends nothing has no key.
+type NewKey func() func(dst []byte, t tuple.Tuple) []byte
 
 // Hasher returns the function that hashes the key of an encoded tuple, which travels on a channel like ch. Its result
 // is 0 for a tuple without a key. That includes one that cannot be read: the sink reports it under its error policy.
 func (newKey NewKey) Hasher(ch msgid.Channel, fields *tuple.Fields) func(encoded []byte) lane.Key {
 	var (
-		appendKey = newKey(fields)
+		appendKey = newKey()
 		cursor    tuple.Cursor
 		text      []byte
 	)

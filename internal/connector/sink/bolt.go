@@ -103,7 +103,7 @@ func (a *adapter) Execute(ctx context.Context, t tuple.Tuple, _ bolt.Emitter) er
 // TupleKeys implements bridge.KeyedSink.
 func (a *adapter) TupleKeys() bridge.NewKey {
 	if keyed, ok := a.to.(stream.KeyedSink[tuple.Tuple]); ok && keyed.NewKey() != nil {
-		return func(*tuple.Fields) func([]byte, tuple.Tuple) []byte { return keyed.NewKey() }
+		return keyed.NewKey
 	}
 	return nil
 }

@@ -51,7 +51,7 @@ func (u upsert) Execute(ctx context.Context, t tuple.Tuple, _ bolt.Emitter) erro
 }
 
 func (upsert) TupleKeys() bridge.NewKey {
-	return func(*tuple.Fields) func([]byte, tuple.Tuple) []byte {
+	return func() func([]byte, tuple.Tuple) []byte {
 		return func(dst []byte, t tuple.Tuple) []byte { return appendKey(dst, t.Int(0)) }
 	}
 }
