@@ -37,7 +37,11 @@ func (m *Machine) probation(now Millis, s State, r Reports, v *View) Decision {
 	if s.phase == Cutting && v.Patience != 0 { // a step that is only slow must not cost the upgrade
 		limit = min(limit, m.atSince+v.Patience)
 	}
+	afterParking := s.goal == ToMove && s.parked != ""
 	busy := r.busyWithFirst()
+	if busy == nil && afterParking {
+		busy = r.awaitingFirst()
+	}
 	if busy != nil && now < limit {
 		m.quietSince = now
 		why := fmt.Sprintf("task %s of the new program is busy with its first tuple", busy.Alias)
@@ -46,7 +50,7 @@ func (m *Machine) probation(now Millis, s State, r Reports, v *View) Decision {
 	eager := r.first(func(t *status.Task) bool { return t.Eager }) != nil
 	over := v.Inactive || r.all(complete) || eager && r.firstTuplesArrived()
 	due := m.quietSince + quietProbation
-	if s.goal == ToMove && s.parked != "" {
+	if afterParking {
 		over, due = false, m.quietSince+parkedProbation
 	}
 	due = min(due, limit)
@@ -79,6 +83,22 @@ func (r Reports) busyWithFirst() *status.Task {
 		away := t.Problem != nil && t.Problem.Kind == health.Outage
 		return t.FirstTuple == status.FirstRunning && !tried[t.Alias.Operator] && !away
 	})
+}
+
+// awaitingFirst returns a task of an operator that was sent a tuple, and of which no task has begun with one; or nil.
+func (r Reports) awaitingFirst() *status.Task {
+	awaiting := map[string]bool{}
+	for i := range r.Tasks {
+		for _, target := range r.Tasks[i].Feeds {
+			awaiting[target] = awaiting[target] || !r.Tasks[i].Eager // the output of an eager task waits with it
+		}
+	}
+	for i := range r.Tasks {
+		if t := &r.Tasks[i]; t.FirstTuple != "" || t.Eager {
+			delete(awaiting, t.Alias.Operator)
+		}
+	}
+	return r.first(func(t *status.Task) bool { return awaiting[t.Alias.Operator] })
 }
 
 // firstTuplesArrived reports whether each operator that was sent a tuple has got past one. Else a sink

@@ -71,3 +71,26 @@ func TestSlowFirstTupleCostsNoUpgrade(t *testing.T) {
 		t.Errorf("the commit is at %d ms", got)
 	}
 }
+
+// On a busy host the tuple at which the last program has failed may take seconds to reach its step.
+func TestProbationAfterParkingWaitsForTuplesOnTheirWay(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(source, step *status.Task)
+		want   Millis
+	}{
+		"it is on its way":       {func(_, _ *status.Task) {}, longestProbation},
+		"the step has passed it": {func(_, step *status.Task) { step.FirstTuple = status.FirstPassed }, parkedProbation},
+		"the step gets none":     {func(source, _ *status.Task) { source.Feeds = []string{"sink"} }, parkedProbation},
+		"the source waits too":   {func(source, _ *status.Task) { source.Eager = true }, parkedProbation},
+		"an outage": {func(_, step *status.Task) {
+			step.FirstTuple, step.Problem = status.FirstRunning, &health.Problem{Kind: health.Outage}
+		}, parkedProbation},
+	} {
+		v, source, step := forked()
+		c.change(source, step)
+		got := committedAt(t, State{goal: ToMove, phase: Cutting, attempt: 1, parked: "step"}, v)
+		if got != c.want {
+			t.Errorf("%s: the commit is at %d ms, want %d", name, got, c.want)
+		}
+	}
+}
