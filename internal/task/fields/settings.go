@@ -98,8 +98,8 @@ func (e *encoder) appendSettings(data []byte) []byte {
 // readSettings reverses appendSettings. It notes the fields whose settings have changed.
 func (d *decoder) readSettings(r *stored.Reader) {
 	for n := r.Uvarint(); n > 0 && !r.Bad; n-- {
-		field, path, leaf := string(r.Text()), string(r.Text()), r.Text()
-		if now, ok := d.settings[path]; ok && !bytes.Equal(now.leaf, leaf) {
+		field, path, leaf := string(r.Text()), r.Text(), r.Text()
+		if now, ok := d.settings[string(path)]; ok && !bytes.Equal(now.leaf, leaf) {
 			d.outdated[field] = now.name
 		}
 	}

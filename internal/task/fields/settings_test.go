@@ -49,6 +49,7 @@ func TestValuesMadeFromAChangedSettingAreRefused(t *testing.T) {
 		buckets           map[string]*bucket
 		best              []string
 	}
+	copes, forgets := &coping{slots: 6, limit: 50, top: 3}, &forgetting{slots: 6, limit: 100, top: 3}
 	for name, c := range map[string]struct {
 		user any
 		want []string // in the error
@@ -57,8 +58,8 @@ func TestValuesMadeFromAChangedSettingAreRefused(t *testing.T) {
 		"the limit of a list":        {user: newRolling(5, 100, 4)()},
 		"the size of the rings":      {newRolling(6, 100, 3)(), []string{"field rings ", "setting slots"}},
 		"a setting that was copied":  {newRolling(5, 50, 3)(), []string{"field buckets.Limit ", "setting limit"}},
-		"the settings are transient": {user: &coping{slots: 6, limit: 50, top: 3}},
-		"the rings are given up":     {user: &forgetting{slots: 6, limit: 100, top: 3}},
+		"the settings are transient": {user: copes},
+		"the rings are given up":     {user: forgets},
 	} {
 		err := fields.New(c.user, fields.NewShared()).Restore(data)
 		if (err != nil) != (c.want != nil) {
@@ -70,6 +71,12 @@ func TestValuesMadeFromAChangedSettingAreRefused(t *testing.T) {
 				t.Errorf("%s: %q is not in: %v", name, want, err)
 			}
 		}
+	}
+	if len(copes.rings["a"]) != 5 || len(copes.buckets) != 3 || len(copes.best) != 3 {
+		t.Errorf("with transient settings, the restore gave %+v", copes)
+	}
+	if len(forgets.rings) != 0 || len(forgets.buckets) != 3 || len(forgets.best) != 3 {
+		t.Errorf("with transient rings, the restore gave %+v", forgets)
 	}
 
 	// A task that has restored the values, and has made none, protects them too.
