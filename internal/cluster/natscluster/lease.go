@@ -78,6 +78,7 @@ func (n *Candidate) Campaign(ctx context.Context) (*Leadership, error) {
 			sent := time.Now()
 			err = b.campaign(ctx, c, s)
 			if s.Request == lease.WriteLease || s.Request == lease.WriteEpoch {
+				pace.noteVacancy()
 				pace.noteWrite(sent, err)
 				switch {
 				case !errors.Is(err, cluster.ErrUnknown):

@@ -44,6 +44,7 @@ const (
 	noRouteFor  = 12 // limits without a route, after which the own server is taken to be cut off
 	noWriteFor  = 24 // limits without a late write, after which a read in time ends a row of late answers
 	firstWait   = 3  // limits between the first two remedies
+	vacantWait  = 18 // most limits between two remedies while no nimbus leads
 )
 
 func newPace(b *Bucket, ttl time.Duration) *pace {
@@ -100,8 +101,18 @@ func (p *pace) noteLate(sent time.Time) {
 	}
 }
 
-// rest ends a row of late answers.
+// noteVacancy notes that no nimbus leads, and shortens the wait for the next remedy. A remedy then disturbs no term,
+// and the last one may be the cause: a passing delay on a good route can hand the stream back to the slow server.
+func (p *pace) noteVacancy() {
+	p.wait = min(p.wait, vacantWait*p.limit)
+	if latest := time.Now().Add(p.wait); p.next.After(latest) {
+		p.next = latest
+	}
+}
+
+// rest ends a row of late answers. The last remedy has helped, if there was one.
 func (p *pace) rest() {
+	p.tried = route{}
 	p.since = time.Time{}
 	p.lateWrite = time.Time{}
 	p.forgetRoute()

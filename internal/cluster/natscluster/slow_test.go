@@ -9,7 +9,7 @@ import (
 )
 
 // The candidate's own server leads the bucket's stream, and is so far from the others that no term lasts. It still
-// answers reads at once. The candidate has another server lead.
+// answers reads at once. The candidate has another server lead, however long earlier remedies have made it wait.
 func TestServerTooSlowForATerm(t *testing.T) {
 	suite.System(t)
 	if testing.Short() {
@@ -26,6 +26,8 @@ func TestServerTooSlowForATerm(t *testing.T) {
 
 	link.Delay(200*time.Millisecond, 0)
 	candidate := NewCandidate(nc, prefix, "a", time.Second)
+	candidate.pace.wait = maxPaceWait
+	candidate.pace.next = time.Now().Add(time.Hour)
 	replaced := func() bool { return servers.Leader(stream) != 0 }
 	replacedAfterTerm := func() bool {
 		if term, err := candidate.Campaign(limit(t)); err == nil {
