@@ -3,7 +3,6 @@ package connecttest
 import (
 	"maps"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -93,19 +92,16 @@ func badLogin(c *trial) {
 		c.failf("connecttest: the secret of BadLogin is searched for in all texts, so it needs at least 8 bytes")
 	}
 	c.failing = true
-	log, err := os.CreateTemp(c.t.TempDir(), "log")
-	c.must(err)
-	defer log.Close()
-	r := c.start(settings{Address: address, Policy: true, log: log})
+	set := settings{Address: address, Policy: true}
+	logged := c.keepLog(&set)
+	r := c.start(set)
 	r.allow(all)
 	s := c.await(r, "an error or a problem about the credentials", func(s status) bool { return loud(s) || c.got.now().n > 0 })
 	r.stop()
 	if !loud(s) {
 		c.failf("the credentials are refused, and the connector has reported neither an error nor a problem")
 	}
-	logged, err := os.ReadFile(log.Name())
-	c.must(err)
-	for line := range strings.Lines(strings.Join([]string{s.Err, s.Problem, s.LastError, r.status().Err, string(logged)}, "\n")) {
+	for line := range strings.Lines(strings.Join([]string{s.Err, s.Problem, s.LastError, r.status().Err, logged()}, "\n")) {
 		if strings.Contains(line, secret) || strings.Contains(line, url.QueryEscape(secret)) {
 			c.failf("the secret is in an error or in the log: %s", line)
 		}

@@ -185,6 +185,19 @@ func (c *trial) start(set settings) (r *local) {
 	return r
 }
 
+// keepLog has the run with these settings log to a file. It returns a function that reads the file.
+func (c *trial) keepLog(set *settings) (logged func() string) {
+	log, err := os.CreateTemp(c.t.TempDir(), "log")
+	c.must(err)
+	c.t.Cleanup(func() { _ = log.Close() })
+	set.log = log
+	return func() string {
+		text, err := os.ReadFile(log.Name())
+		c.must(err)
+		return string(text)
+	}
+}
+
 // await waits until a condition holds or the run has ended. It fails the case as soon as anything is wrong.
 func (c *trial) await(r run, what string, holds func(status) bool) status {
 	for deadline := time.Now().Add(c.wait); ; time.Sleep(poll) {

@@ -91,11 +91,24 @@ func (s Sink[T]) badValue(c *trial) {
 	c.outrun(r)
 	c.fails(r, "")
 	set.Tasks, set.Trouble.Filtered = c.several(3), true
-	if s.NoPosition && !s.AtLeastOnce { // what may have been written keeps its key, so it passes no new step
-		c.fails(c.start(set), "could not process")
+	r, wasDown := c.startAfterFailure(set)
+	if wasDown || s.NoPosition && !s.AtLeastOnce { // what may have been written passes no new step
+		c.fails(r, "could not process")
 		set.Policy, c.dropsBad = true, true
+		r = c.start(set)
 	}
-	c.finish(c.start(set))
+	c.finish(r)
+}
+
+// startAfterFailure also reports whether the failed run has taken its output to be down when it saved its state. On a
+// busy machine an output may answer too late for that.
+func (c *trial) startAfterFailure(set settings) (r *local, wasDown bool) {
+	logged := c.keepLog(&set)
+	r = c.start(set)
+	c.failing = true // the caller judges that
+	c.await(r, "the run to start", func(status) bool { return true })
+	c.failing = false
+	return r, strings.Contains(logged(), "straight to the sink: its output was down")
 }
 
 func (s Sink[T]) holds(c *trial) bool {
