@@ -2,6 +2,7 @@ package clustertest
 
 import (
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -15,9 +16,12 @@ func (f *fixture) handedOver() {
 	program := func(more ...string) []string {
 		return append(append([]string{f.program("counter"), "--", "-out", r.out, "-gate", r.gate, "-rate", strconv.Itoa(calm)}, more...), r.text.pattern())
 	}
+	try := func(args ...string) ([]byte, error) {
+		return f.askback("operate", slices.Insert(args, 1, "--timeout", "60s")...) // another nimbus may have to take over
+	}
 	do := func(args ...string) {
 		f.t.Helper()
-		out, err := f.askback("operate", args...)
+		out, err := try(args...)
 		if err != nil {
 			f.t.Fatalf("askback %v: %v\n%s", args, err, out)
 		}
@@ -25,7 +29,7 @@ func (f *fixture) handedOver() {
 	}
 	first := r.look().Topology.Instance
 
-	out, err := f.askback("operate", append([]string{"upgrade", r.name}, program("-step", "panic")...)...)
+	out, err := try(append([]string{"upgrade", r.name}, program("-step", "panic")...)...)
 	if said := string(out); err == nil || !strings.Contains(said+err.Error(), "a bad program") {
 		f.t.Fatalf("the upgrade to a program that panics: %v\n%s", err, out)
 	}
