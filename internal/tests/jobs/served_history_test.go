@@ -11,7 +11,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/askback/askback/internal/testkit/must"
 	"github.com/askback/askback/internal/testkit/suite"
@@ -60,14 +62,18 @@ type readHistory struct {
 func (h *readHistory) follow(run victimRun, reads int) {
 	t := h.t
 	run.Plan = h.plan
-	cmd := exec.CommandContext(patient(t), os.Args[0])
+	cmd := exec.CommandContext(t.Context(), os.Args[0])
 	var stderr strings.Builder
 	cmd.Env = append(os.Environ(), victimVariable+"="+string(must.Get(json.Marshal(run))))
 	cmd.Stderr = &stderr
 	out := must.Get(cmd.StdoutPipe())
 	must.Do(t, cmd.Start())
+	// A busy machine may take long for all reads, so only silence counts as a hang. The process then prints its stacks.
+	hang := time.AfterFunc(time.Minute, func() { _ = cmd.Process.Signal(syscall.SIGQUIT) })
+	defer hang.Stop()
 	newest, kills, killed := map[string]int64{}, 0, false
 	for lines := bufio.NewScanner(out); lines.Scan(); {
+		hang.Reset(time.Minute)
 		var s sighting
 		must.Do(t, json.Unmarshal(lines.Bytes(), &s))
 		if s.Kind == "kill" {
@@ -84,7 +90,7 @@ func (h *readHistory) follow(run victimRun, reads int) {
 		}
 	}
 	if err := cmd.Wait(); !killed && (err != nil || !run.Drain) {
-		t.Fatalf("the process has ended: %v\n%s", err, stderr.String())
+		t.Fatalf("the process %+v has ended after %d kills: %v\n%s", run, kills, err, stderr.String())
 	}
 	h.kills += kills
 	for key, n := range newest {
