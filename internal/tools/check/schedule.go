@@ -32,8 +32,14 @@ var atNight = map[string][]string{
 	},
 	// Builds of a release.
 	"internal/tools/release": {"TestReleaseIsTheCommit", "TestStandsAlone"},
-	// Faults that occupy the whole machine.
-	clusterTests: {"TestStarved", "TestStandbys/disk_host"},
+	// Faults that occupy the whole machine, and whole clusters for a chart or a page of the manual.
+	clusterTests: {"TestStarved", "TestStandbys/disk_host", "TestChart", "TestChartIsolatesWorkers", "TestKeys"},
+	// The same for a job, and the longest story of tables.
+	"internal/tests/jobs": {"TestJobChart", "TestTablesUnderPgbench"},
+	// Other makers' programs, which cost more than what they check.
+	"connect/kafka":    {"TestDebeziumEngine", "TestDebeziumEngineSnapshots"},
+	"connect/postgres": {"TestFollowPgUpgrade", "TestFollowPgUpgradeWhileStopped"},
+	"format/avro":      {"TestAgreesWithConfluent"},
 }
 
 const clusterTests = "internal/tests/clustertest"
@@ -57,7 +63,9 @@ var patient = []string{
 
 // raced are the packages that start goroutines, and so run under the race detector.
 var raced = []string{
-	"./channel", "./bolt/...", "./spout/...", "./state/disk", "./connect/...", "./examples/service",
+	"./channel", "./bolt/...", "./spout/...", "./state/disk", "./examples/service",
+	"./connect", "./connect/files/internal/...", "./connect/httpsink", "./connect/jetstream", "./connect/journal",
+	"./connect/kafka", "./connect/natskv", "./connect/natssink", "./connect/postgres/...", "./connect/s3",
 	"./internal/local", "./internal/task/...", "./internal/executor/...", "./internal/operator/lookup/...",
 	"./internal/transport/...", "./internal/checkpoint/...",
 	"./internal/cluster/artefact", "./internal/cluster/beat", "./internal/cluster/client", "./internal/cluster/daemon",
@@ -65,15 +73,20 @@ var raced = []string{
 	"./internal/cluster/nimbus", "./internal/cluster/supervisor", "./internal/cluster/worker",
 }
 
-// racedAtNight are added at night. They start no goroutines of their own.
-var racedAtNight = []string{"./internal/cluster/...", "./examples/..."}
+// racedAtNight are added at night. They start no goroutines of their own, or only test others.
+var racedAtNight = []string{"./connect/...", "./internal/cluster/...", "./examples/..."}
 
 // bulky are tests of size limits, and long tables of cases. The race detector makes each ten times as costly, and
 // smaller tests start the same goroutines, so it runs these only at night.
 var bulky = []string{
-	"TestDropCoversLargeRecords", "TestFollowLongCell", "TestLongRecords", "TestReadAllocatesNothingForARecord",
 	"TestPushOf22MB", "TestPack", "TestLargeRestore", "TestUnfinishedConnectionsMemory", "TestLongValues",
-	"TestArchivesAreResumed", "TestFollowReports", "TestNumberedFilesKeepTheOrder", "TestMirrorReconciles",
-	"TestKillsWithinACall", "TestOneDamagedReplica", "TestFilePowerCutAnywhere", "TestBacklogSplitsNoTrace",
-	"TestSinkConformsOnFake/bad_value",
+	"TestKillsWithinACall", "TestOneDamagedReplica", "TestFilePowerCutAnywhere", "TestConformanceByLeader",
+	// State on disk.
+	"TestBackends", "TestAbsentKeysAreNotRead", "TestChangelogStaysShort", "TestLoansLastForACall",
+	"TestUndoneCallsLeaveNoTrace",
+	// Kafka.
+	"TestMirrorReconciles", "TestSinkConformsOnFake", "TestBoundedSourceConformsOnFake", "TestSourceOnFake",
+	"TestTableHeals", "TestTopicsChangeOnFake", "TestSinkFailsOnRecreatedTopic", "TestLoginsOnFake", "TestDebezium",
+	// JetStream, and HTTP.
+	"TestOverlapInALongGap", "TestExactBeyondTheWindow", "TestHolesFromBefore", "TestLoginPageIsNoDelivery",
 }
