@@ -161,6 +161,7 @@ type ExportStatus struct {
 	// Error is why they cannot complete it. With Broken, another attempt may succeed.
 	Error  string `json:"error,omitempty"`
 	Broken bool   `json:"broken,omitempty"`
+	Full   bool   `json:"full,omitempty"` // the Error is that the store has no room
 }
 
 // An ImportStatus is how far the tasks of a worker on probation have come with their Start.

@@ -27,6 +27,8 @@ type points struct {
 	tried  time.Time // when the last attempt of this run ended
 	cost   time.Duration
 	warned bool // since the last success
+
+	outgrown int64 // see natsstore.Need
 }
 
 // pointLook is how often a run looks whether a restore point is due.
@@ -113,14 +115,21 @@ func (r *run) takePoint(ctx, attempt context.Context, work uint64) error {
 	if err := r.log.Note(ctx, func(life *natslog.Life) { life.Stores = append(life.Stores, id) }); err != nil {
 		return err
 	}
-	store, err := natsstore.CreateSpare(ctx, r.nats.Control(), r.storeName(id), r.plan.Name, o)
+	need := natsstore.Need{Log: r.plan.Name, Outgrown: r.points.outgrown}
+	r.points.outgrown = 0
+	store, room, err := natsstore.CreateSpare(ctx, r.nats.Control(), r.storeName(id), need, o)
 	if err == nil {
 		r.points.taking = true
 		x := executor.Export{ID: id, Store: store, MaxBlock: store.MaxBlock()}
 		err = r.export(attempt, x, lifecycle.Saving{Routine: true})
 		r.points.taking = false
 	}
-	if errors.Is(err, natsstore.ErrFull) { // its remedy is that of a cluster
+	full, capped := errors.Is(err, natsstore.ErrFull), room == o.MaxBytes
+	switch {
+	case full && !capped:
+		r.points.outgrown = room
+		err = fmt.Errorf("%w: the state has outgrown its store, and the next one is larger", errPutOff)
+	case full: // its remedy is that of a cluster
 		err = errors.New("it needs more room than the task log can spare: give the store more room")
 	}
 	if err == nil {

@@ -21,11 +21,20 @@ import (
 func (t *term) makePoint(ctx context.Context, s core.Store, of cluster.Instance) error {
 	ctx, cancel := context.WithTimeout(ctx, logTimeout)
 	defer cancel()
-	replicas, err := t.replicas(ctx)
-	if err == nil {
-		_, err = natsstore.CreateSpare(ctx, t.nc, t.nameOf(s), string(of), natsstore.Options{Replicas: replicas, Metadata: map[string]string{logOwnerKey: string(t.subjects)}})
+	outgrown, err := inLoop(ctx, t, func() int64 { return t.Outgrown(s.Topology) })
+	if err != nil {
+		return err
 	}
+	replicas, err := t.replicas(ctx)
+	if err != nil {
+		return err
+	}
+	need := natsstore.Need{Log: string(of), Outgrown: outgrown}
+	o := natsstore.Options{Replicas: replicas, Metadata: map[string]string{logOwnerKey: string(t.subjects)}}
+	_, room, err := natsstore.CreateSpare(ctx, t.nc, t.nameOf(s), need, o)
 	switch {
+	case err == nil:
+		t.enqueueWait(ctx, func(context.Context) { t.PointHasRoom(s, room) })
 	case errors.Is(err, jetstream.ErrStreamNameAlreadyInUse): // an earlier leader has made it
 		return nil
 	case natscluster.NoRoom(err):

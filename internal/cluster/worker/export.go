@@ -116,6 +116,7 @@ func (x *export) status() *cluster.ExportStatus {
 	if x.err != nil {
 		s.Error = status.MarkedLine(x.err)
 		s.Broken = errors.Is(x.err, executor.ErrNotRunning) || errors.Is(x.err, task.ErrMoving) || errors.Is(x.err, natsstore.ErrGone)
+		s.Full = errors.Is(x.err, natsstore.ErrFull)
 		return s
 	}
 	s.Ahead, s.Taken, s.Stored = x.ahead == x.tasks, x.taken == x.tasks, x.stored == x.tasks

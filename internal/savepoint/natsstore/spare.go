@@ -15,21 +15,29 @@ import (
 // leastSpare is the room of the smallest store of CreateSpare, in bytes.
 const leastSpare = 8 << 20
 
+// A Need tells how large the state of a topology is.
+type Need struct {
+	Log string // the instance whose task log has the state
+	// Outgrown is the room of the last store, if the state did not fit into it. A log lacks what the tasks have got
+	// since their snapshots, which may be nearly all.
+	Outgrown int64
+}
+
 // CreateSpare is Create for a store that must not starve a task log. It gets the room that the
-// state in the named log may take, up to Options.MaxBytes, and only if as much stays free.
-func CreateSpare(ctx context.Context, nc *nats.Conn, name Name, of string, o Options) (*Store, error) {
+// state may take, up to Options.MaxBytes, and only if as much stays free. It returns that room too.
+func CreateSpare(ctx context.Context, nc *nats.Conn, name Name, need Need, o Options) (*Store, int64, error) {
 	s, err := Open(nc, name)
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, longest)
 	defer cancel()
-	log, err := s.js.Stream(ctx, natslog.StreamName(name.prefix(), of))
+	log, err := s.js.Stream(ctx, natslog.StreamName(name.prefix(), need.Log))
 	if err != nil {
-		return nil, fmt.Errorf("measure the task log: %w", natscheck.Explain(err))
+		return nil, 0, fmt.Errorf("measure the task log: %w", natscheck.Explain(err))
 	}
 	used := int64(log.CachedInfo().State.Bytes)
-	room := 4*used + leastSpare // entries are larger than in a snapshot, and some are revised
+	room := 4*max(used, need.Outgrown) + leastSpare // entries are larger than in a snapshot, and some are revised
 	if o.MaxBytes > 0 {
 		room = min(room, o.MaxBytes)
 	}
@@ -41,9 +49,9 @@ func CreateSpare(ctx context.Context, nc *nats.Conn, name Name, of string, o Opt
 	}
 	o.MaxBytes = used + 2*room
 	if s, err = Create(ctx, nc, name, o); err != nil {
-		return nil, err
+		return nil, 0, err
 	}
-	return s, s.Shrink(ctx, room)
+	return s, room, s.Shrink(ctx, room)
 }
 
 // overlooked returns the most bytes that a cluster takes for free on one of its servers, and that are

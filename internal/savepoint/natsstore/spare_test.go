@@ -43,5 +43,6 @@ func TestSpareBesideALargeStreamOfACluster(t *testing.T) {
 		account, err := js.AccountInfo(ctx)
 		return err == nil && account.Store >= 2*large
 	})
-	must.Get(natsstore.CreateSpare(ctx, nc, words, "words", natsstore.Options{Replicas: 3}))
+	_, _, err := natsstore.CreateSpare(ctx, nc, words, natsstore.Need{Log: "words"}, natsstore.Options{Replicas: 3})
+	must.Do(t, err)
 }

@@ -37,6 +37,7 @@ type attempt struct {
 	asked    bool   // the caller was asked to prepare it
 	prepared bool   // it has
 	lack     string // or why it could not
+	room     int64  // of the store of a restore point; 0: unknown
 
 	placement []cluster.Placement // of the next instance, as the last view has found it
 }

@@ -17,6 +17,8 @@ type pointing struct {
 	work   uint64 // when it began
 	warned bool   // since the last success
 
+	outgrown int64 // see Outgrown
+
 	needless []string // see PointsNeedless
 	fellBack string   // the nonce of the restore that has found the newest damaged
 }
@@ -80,6 +82,7 @@ func (c *Core) advancePoint(now time.Time, t *topology) *Write {
 		return c.perform(now, t, d)
 	}
 	next := t.withoutPoint().record
+	p.outgrown = 0
 	switch p.tried, p.cost = now, now.Sub(h.Since); {
 	case d.Do == lifecycle.Saved:
 		next.Point = cluster.PointOf(cluster.Start{ID: h.ID}, wall(now))
@@ -92,12 +95,39 @@ func (c *Core) advancePoint(now time.Time, t *topology) *Write {
 			}
 		}
 		p.warned = false
+	case t.storeIsFull(): // the next attempt asks for more room, and warns if the servers lack it
+		p.outgrown = t.attempt.room
 	case !p.warned && (t.attempt.lack != "" || v.Obstacle != "" && !v.Transient):
 		p.warned = true
 		return t.write(next, cluster.Event{At: wall(now), Kind: cluster.CheckpointError,
 			Text: shorten("the topology goes on without a recent restore point: " + cmp.Or(v.Obstacle, t.attempt.lack))})
 	}
 	return t.write(next)
+}
+
+// storeIsFull reports whether a worker has found no room in the store of the handover.
+func (t *topology) storeIsFull() bool {
+	for _, w := range t.placed {
+		if w.exports(t.record.Handover.ID).Full {
+			return true
+		}
+	}
+	return false
+}
+
+// PointHasRoom notes how many bytes fit into the store of a restore point that is under way.
+func (c *Core) PointHasRoom(s Store, room int64) {
+	if t := c.topologies[s.Topology]; t != nil && t.attempt.id == s.ID {
+		t.attempt.room = room
+	}
+}
+
+// Outgrown returns the room of a topology's last attempt at a restore point if the state did not fit into it, or 0.
+func (c *Core) Outgrown(name string) int64 {
+	if t := c.topologies[name]; t != nil {
+		return t.pointing.outgrown
+	}
+	return 0
 }
 
 // withoutPoint returns the topology as a request finds it: a restore point under way is given up.

@@ -144,6 +144,29 @@ func TestRestorePointGivesUp(t *testing.T) {
 	}
 }
 
+// A store that the state outgrows is no reason to warn: the next one is larger.
+func TestRestorePointOutgrowsItsStore(t *testing.T) {
+	const room = 8 << 20
+	q := withPoints("a", 1)
+	q.Spec.Points.Every = time.Minute
+	h := newHanding(t, q, "a", "b")
+	h.until(lifecycle.Draining)
+	h.core.PointHasRoom(core.Store{Topology: "job", ID: h.record().Handover.ID}, room)
+	h.fault = func(_ *cluster.Record, b *cluster.Heartbeat) {
+		if b.Export != nil {
+			b.Export.Error, b.Export.Full = "no room", true
+		}
+	}
+	h.until("")
+	if got := h.core.Outgrown("job"); got != room || h.published(cluster.CheckpointError, "restore point") {
+		t.Fatalf("outgrown: %d, want %d; events %v", got, room, h.events)
+	}
+	h.fault = nil
+	if id := h.point(); id == "" || h.core.Outgrown("job") != 0 {
+		t.Errorf("restore point %q, outgrown: %d", id, h.core.Outgrown("job"))
+	}
+}
+
 func TestRestoreOfAFailedTopology(t *testing.T) {
 	h := newHanding(t, withPoints("a", 1), "a", "b")
 	restore := func(nonce string, dry bool) error {
