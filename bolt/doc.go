@@ -51,14 +51,15 @@
 // These are neither saved nor restored:
 //
 //   - fields with the tag `askback:"transient"`;
-//   - functions, channels, errors, and interfaces of other modules, such as io.Writer;
+//   - channels, functions like a cancel or a close, and interfaces of other modules, such as io.Writer;
 //   - types of other modules with a lock, a channel or an interface inside, such as clients and loggers;
 //   - a struct of your own behind a pointer, if it has a channel and a method Close or Stop;
 //   - what the factory has captured, and so gives to each bolt.
 //
 // The task holds the bolt's own mutexes while it reads or writes fields. It fails at its next snapshot, and names the
-// field, if that holds a tuple, is a sync.Map with new entries, or holds a new struct with a handle. It also fails if
-// a call has opened a handle and has set a flag or made a map beside it: open handles in Prepare.
+// field, if that holds a tuple, a new function or error, or a new struct with a handle. So it does for a changed
+// sync.Map, a channel used as a queue, an unflushed writer over a buffer, and a captured map that grows without a lock.
+// It also fails if a call has opened a handle and has set a flag or made a map beside it: open handles in Prepare.
 //
 // A later program may add and remove fields, and change the types of numbers whose values fit. Its restore fails if a
 // saved field has another type, if one is gone while another is new, or if Prepare gives a changed slice another

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"unsafe"
 )
 
 // A node is a value as the factory and Prepare have left it. Its place is its path from the bolt: names of fields,
@@ -16,9 +17,11 @@ type node struct {
 	role role
 
 	leaf    []byte        // of a leaf, or of the elements of a list of leaves
-	len     int           // of a list or a sync.Map
-	parts   []*node       // of a struct, of another list, or the one of a pointer or an interface
+	len     int           // of a list, a channel, or a map that the factory has captured
+	parts   []*node       // of a struct, of another list, or the one of a pointer, an interface or a cell
 	entries map[any]*node // of a map
+	stored  map[any]any   // of a sync.Map
+	code    uintptr       // of the first function that Save has met where the baseline has none
 	dynamic *info         // of an interface
 	claim   *claim        // nil unless the task has claimed the memory
 	block   reference     // of an alias
@@ -56,7 +59,7 @@ func (s *Set) record() {
 
 func (s *Set) recordWith(inside map[reference]interior) *recorder {
 	s.paths, s.anchors, s.locks = map[string]reflect.Value{}, map[reference]string{}, nil
-	s.settings = map[string]setting{}
+	s.settings, s.buffers = map[string]setting{}, map[unsafe.Pointer]bool{}
 	defer s.unlock()
 	r := &recorder{Set: s, inside: inside, seen: map[reference]bool{}}
 	s.baseline = r.node(s.root, s.rootInfo, "")
@@ -75,8 +78,11 @@ func (r *recorder) node(v reflect.Value, t *info, path string) *node {
 	case scalarClass, formClass, atomicClass, onceClass:
 		n.leaf, _ = appendLeaf(nil, v, t) // Save reports the error
 	case syncMapClass:
-		n.len = entriesOf(v)
+		n.stored = entriesOf(v)
+	case cellClass:
+		n.parts = []*node{r.node(load(v, t), t.elem, path+"^")}
 	case structClass:
+		r.noteBuffer(v)
 		r.members(n, v, t, path)
 	case listClass:
 		r.elements(n, v, t, path)
@@ -99,8 +105,8 @@ func (r *recorder) node(v reflect.Value, t *info, path string) *node {
 func (r *recorder) enter(n *node, v reflect.Value, t *info, path string) bool {
 	n.path = path
 	r.paths[path] = addressable(v)
-	if t.class == handleClass || r.isShared(n, v) {
-		n.role = sharedRole
+	if t.class == handleClass || t.class == fixedClass || r.isShared(n, v) {
+		n.role, n.len = sharedRole, sizeOf(v)
 		if _, known := r.anchors[n.ref]; !known {
 			r.anchors[n.ref] = path
 		}
@@ -185,15 +191,10 @@ func (r *recorder) entries(n *node, v reflect.Value, t *info, path string) {
 		if t.elem.class != scalarClass {
 			place = fmt.Sprintf("%s[%#v]", path, key)
 		}
+		if t.key.class == fixedClass { // a patch refers to such a key by its path
+			r.node(addressable(entries.Key()), t.key, fmt.Sprintf("%s{%v}", path, key))
+		}
 		n.entries[key] = r.node(addressable(entries.Value()), t.elem, place)
 	}
 	r.nested--
-}
-
-// entriesOf counts the entries of a sync.Map.
-func entriesOf(v reflect.Value) (n int) {
-	for range v.Addr().Interface().(*sync.Map).Range {
-		n++
-	}
-	return n
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"regexp"
 
 	"github.com/askback/askback/internal/stored"
 )
@@ -22,6 +23,9 @@ type decoder struct {
 	made    map[uint64]reflect.Value // the pointers, maps and slices
 	pending []unread
 
+	patterns map[string]*regexp.Regexp // by their texts
+	spared   uint64                    // the bytes of unused capacity that slices have got
+
 	outdated map[string]string // by the name of a field: the changed setting that its saved values were made from
 }
 
@@ -36,7 +40,7 @@ func newDecoder(s *Set, data []byte) (*decoder, error) {
 	d := &decoder{
 		Set: s, size: len(data),
 		bodies: map[uint64][]byte{}, places: map[uint64]string{}, made: map[uint64]reflect.Value{},
-		outdated: map[string]string{},
+		patterns: map[string]*regexp.Regexp{}, outdated: map[string]string{},
 	}
 	r := stored.Reader{B: data}
 	for n := r.Uvarint(); n > 0 && !r.Bad; n-- {
@@ -135,6 +139,10 @@ func (d *decoder) value(v reflect.Value, t *info) {
 	if d.failed() {
 		return
 	}
+	if t.class == cellClass {
+		d.cell(v, t, d.value)
+		return
+	}
 	switch tag := d.Byte(); {
 	case tag == tagAnchor:
 		d.set(v, d.fromBaseline(string(d.Text())))
@@ -144,6 +152,10 @@ func (d *decoder) value(v reflect.Value, t *info) {
 		}
 	case tag == tagZero:
 		v.SetZero()
+	case tag == tagString && t.Type == regexpType:
+		d.pattern(v)
+	case tag == tagSpare && t.class == listClass:
+		d.spare(v, t)
 	case tag == tagStruct && t.class == structClass:
 		d.structure(v, t)
 	case tag == tagBytes && t.class == listClass && t.holdsBytes():
@@ -208,6 +220,30 @@ func (d *decoder) list(v reflect.Value, t *info) {
 	for i := range n {
 		d.value(v.Index(i), t.elem)
 	}
+}
+
+// maxSpare bounds the bytes of unused capacity that one restore makes. Slices that were cut from one large array each
+// have the rest of it as their capacity.
+const maxSpare = 32 << 20
+
+// spare reads a slice with unused capacity. A capacity that the baseline gives it is a setting, and stays.
+func (d *decoder) spare(v reflect.Value, t *info) {
+	spare, given := d.Uvarint(), v.Cap() > 0
+	isOwn := len(d.B) > 1 && (d.B[0] == tagBytes || d.B[0] == tagList && d.B[1] == 0) // a list with an id must not move
+	d.value(v, t)
+	size := spare * uint64(t.elem.Size())
+	if given || !isOwn || d.failed() || spare > maxSpare || d.spared+size > maxSpare || t.Kind() != reflect.Slice {
+		return
+	}
+	d.spared += size
+	v.Set(resized(v, v.Len(), v.Len()+int(spare)))
+}
+
+// resized returns a copy of a slice with n elements, and at least the given capacity.
+func resized(v reflect.Value, n, capacity int) reflect.Value {
+	other := reflect.MakeSlice(v.Type(), n, max(n, capacity))
+	reflect.Copy(other, v)
+	return other
 }
 
 // resize gives a list n elements, and reports whether it could. A slice keeps its memory if it has that length already.

@@ -142,7 +142,9 @@ func (e *encoder) value(v reflect.Value, t *info) {
 		e.out = out
 	case t.class == structClass:
 		e.structure(v, t)
-	case t.class == syncMapClass && entriesOf(v) > 0:
+	case t.class == cellClass:
+		e.value(load(v, t), t.elem)
+	case t.class == syncMapClass && len(entriesOf(v)) > 0:
 		e.fail(errSyncMap)
 	case t.PkgPath() == "sync", v.IsZero():
 		e.out = append(e.out, tagZero)
@@ -151,7 +153,10 @@ func (e *encoder) value(v reflect.Value, t *info) {
 	case t.class == handleClass:
 		e.fail(fmt.Errorf("has changed, and holds a %v, which cannot be saved: "+
 			"keep that in a field of its own, or be a bolt.Snapshotter; %s", t.Type, orTag))
+	case t.class == fixedClass:
+		e.pattern(v, t)
 	case t.class == listClass:
+		e.spare(v)
 		e.list(v, t, e.noteSlice(v, t))
 	case t.class == interfaceClass:
 		e.typed(v.Elem())
@@ -160,12 +165,17 @@ func (e *encoder) value(v reflect.Value, t *info) {
 	}
 }
 
-// anchor writes a reference to a handle or to shared memory of the baseline, and reports whether the value is one.
+// anchor writes a reference to a handle, shared memory or a linked slice of the baseline, and reports whether the value
+// is one.
 func (e *encoder) anchor(v reflect.Value, t *info) bool {
 	if t.class == scalarClass || t.class == structClass {
 		return false
 	}
 	path, ok := e.anchors[referenceOf(v)]
+	if !ok {
+		path = e.linked[referenceOf(v)]
+		ok = path != ""
+	}
 	if ok {
 		e.out = stored.AppendText(append(e.out, tagAnchor), path)
 	}
@@ -203,6 +213,14 @@ func (e *encoder) noteSlice(v reflect.Value, t *info) (id int) {
 		return 0
 	}
 	return e.id(ref)
+}
+
+// spare writes the unused capacity of a slice, since code may flush a batch when that is used up.
+func (e *encoder) spare(v reflect.Value) {
+	if spare := v.Cap() - v.Len(); spare > 0 {
+		e.out = append(e.out, tagSpare)
+		e.number(spare)
+	}
 }
 
 func (e *encoder) list(v reflect.Value, t *info, id int) {

@@ -16,7 +16,6 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"os"
-	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -300,21 +299,21 @@ type collector struct {
 }
 
 type connected struct {
-	n        int
-	calls    *atomic.Int64
-	results  map[int]int
-	got      *collector
-	global   *collector
-	out      io.Writer
-	db       *sql.DB
-	client   *http.Client
-	log      *slog.Logger
-	file     *os.File
-	patterns map[string]*regexp.Regexp
-	done     chan int
-	hook     func()
-	err      error
-	scratch  []int `askback:"transient"`
+	n       int
+	calls   *atomic.Int64
+	results map[int]int
+	got     *collector
+	global  *collector
+	out     io.Writer
+	db      *sql.DB
+	client  *http.Client
+	log     *slog.Logger
+	file    *os.File
+	files   map[string]*os.File
+	done    chan int
+	hook    func()
+	err     error
+	scratch []int `askback:"transient"`
 }
 
 func TestHandlesAndSharedMemoryAreLeftAlone(t *testing.T) {
@@ -322,7 +321,7 @@ func TestHandlesAndSharedMemoryAreLeftAlone(t *testing.T) {
 	factory := func() *connected {
 		return &connected{
 			calls: calls, results: results, got: got, out: new(bytes.Buffer), db: new(sql.DB), client: new(http.Client),
-			log: slog.Default(), patterns: map[string]*regexp.Regexp{}, done: make(chan int, 1),
+			log: slog.Default(), files: map[string]*os.File{}, done: make(chan int, 1),
 		}
 	}
 	prepared := func() (*connected, *fields.Set) {
@@ -337,8 +336,8 @@ func TestHandlesAndSharedMemoryAreLeftAlone(t *testing.T) {
 		c.results[0]++
 		c.got.rows, c.global.rows = append(c.got.rows, 1), append(c.global.rows, 1)
 		fmt.Fprint(c.out, "x")
-		c.file, c.hook, c.err, c.scratch = os.Stdin, func() {}, io.EOF, []int{1}
-		c.patterns["a"] = regexp.MustCompile("a")
+		c.file, c.hook, c.err, c.scratch = os.Stdin, func() {}, os.ErrDeadlineExceeded, []int{1}
+		c.files["a"] = os.Stdin
 	}
 	old, set := prepared()
 	work(old)
@@ -349,7 +348,7 @@ func TestHandlesAndSharedMemoryAreLeftAlone(t *testing.T) {
 	if err := set.Restore(data); err != nil {
 		t.Fatal(err)
 	}
-	have := fmt.Sprint(c.n, calls.Load(), results, got.rows, global.rows, c.out, len(c.patterns), c.scratch)
+	have := fmt.Sprint(c.n, calls.Load(), results, got.rows, global.rows, c.out, len(c.files), c.scratch)
 	if want := "1 2 map[0:2] [1 1] [1 1]  0 []"; have != want {
 		t.Errorf("got %s, want %s", have, want)
 	}

@@ -29,7 +29,8 @@ const (
 	tagObject  // an id
 	tagTyped   // the shape of a type, and a value: what an interface holds
 	tagInside  // the shape of a block's type, its id, its length, and the shape of the steps to a place in it
-	tagAnchor  // a path: the handle or the shared memory that the baseline has there
+	tagAnchor  // a path: the handle, the shared memory or the slice that the baseline has there
+	tagSpare   // a number, and a slice that has room for so many more elements
 
 	patchStruct  // a shape; for each changed field its index + 1, a length of 4 bytes, and a patch; 0
 	patchTarget  // the patch of what a pointer refers to
@@ -62,7 +63,7 @@ func skipValue(r *stored.Reader) {
 		case tagList, tagStruct:
 			r.Uvarint()
 			left += r.Uvarint()
-		case tagTyped:
+		case tagTyped, tagSpare:
 			r.Uvarint()
 			left++
 		case tagInside:

@@ -44,6 +44,7 @@ type copyKind uint8
 const (
 	ofLeaf copyKind = iota
 	ofReference
+	ofCell
 	ofElements
 	ofEntries
 )
@@ -117,6 +118,13 @@ func (j *Journal) note(v reflect.Value, t *info) {
 		j.members(v, t)
 	case t.Kind() == reflect.Array:
 		j.elements(v, t)
+	case t.class == cellClass:
+		c := j.next(ofCell, v, t)
+		if !c.was.IsValid() {
+			c.was = reflect.New(t.elem.Type).Elem()
+		}
+		loadInto(c.was, v)
+		j.content(c.was, t.elem)
 	default:
 		c := j.next(ofReference, v, t)
 		if !c.was.IsValid() {
@@ -141,7 +149,7 @@ func (j *Journal) members(v reflect.Value, t *info) {
 // content copies what a pointer, a map, a slice or an interface refers to.
 func (j *Journal) content(v reflect.Value, t *info) {
 	switch {
-	case v.IsNil(), j.set.shared[target(v)]:
+	case t.class == fixedClass, t.isLeaf(), v.IsNil(), j.set.shared[target(v)]:
 	case t.class == listClass:
 		j.elements(v, t)
 	case t.class == interfaceClass:
@@ -213,6 +221,8 @@ func (j *Journal) unchanged(c *copied) bool {
 		return err == nil && bytes.Equal(now, c.leaf)
 	case ofReference:
 		return identical(c.at, c.was)
+	case ofCell:
+		return identical(load(c.at, c.info), c.was)
 	case ofElements:
 		for i := range c.elements {
 			if !identical(c.at.Index(i), c.was.Index(i)) {
@@ -237,6 +247,8 @@ func (c *copied) undo() bool {
 		return readLeaf(&r, r.Byte(), c.at, c.info) == nil && r.Done()
 	case ofReference:
 		c.at.Set(c.was)
+	case ofCell:
+		store(c.at, c.was)
 	case ofElements:
 		reflect.Copy(c.at, c.was.Slice(0, c.elements))
 	case ofEntries:

@@ -34,6 +34,10 @@ func (d *decoder) patch(v reflect.Value, t *info) {
 		d.value(v, t)
 		return
 	}
+	if t.class == cellClass {
+		d.cell(v, t, d.patch)
+		return
+	}
 	if d.shared[target(v)] { // the earlier incarnation could not tell yet
 		skipPatch(&d.Reader)
 		return
@@ -55,7 +59,7 @@ func (d *decoder) patch(v reflect.Value, t *info) {
 	case tag == patchAppend && t.class == listClass && t.Kind() == reflect.Slice:
 		more := reflect.New(t.Type).Elem()
 		d.value(more, t)
-		v.Set(reflect.AppendSlice(v.Slice3(0, v.Len(), v.Len()), more))
+		v.Set(reflect.AppendSlice(resized(v, v.Len(), v.Cap()), more))
 	default:
 		d.fail(errMisfit)
 	}
@@ -151,9 +155,7 @@ func (d *decoder) patchItems(v reflect.Value, t *info) {
 		d.Fail()
 		return
 	case now != uint64(was):
-		resized := reflect.MakeSlice(t.Type, int(now), int(now))
-		reflect.Copy(resized, v)
-		v.Set(resized)
+		v.Set(resized(v, int(now), v.Cap()))
 	}
 	for i := d.Uvarint(); i > 0 && !d.failed(); i = d.Uvarint() {
 		if i > now {

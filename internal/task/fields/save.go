@@ -16,9 +16,9 @@ import (
 func (s *Set) Save() (data []byte, names []string, err error) {
 	s.lock()
 	defer s.unlock()
-	known := &layout{replaced: map[*node]bool{}}
+	known := &layout{outer: map[reference]bool{}, replaced: map[*node]bool{}, linked: map[reference]string{}}
 	for {
-		d := &differ{encoder: newEncoder(s, known), stayed: map[reference]bool{}, placed: map[reference]*node{}}
+		d := &differ{encoder: newEncoder(s, known), stayed: map[reference]*node{}, placed: map[reference]*node{}}
 		if !d.diff(s.root, s.rootInfo, s.baseline) || d.err != nil {
 			return nil, nil, d.err
 		}
@@ -35,8 +35,9 @@ func (s *Set) Save() (data []byte, names []string, err error) {
 // A layout is what earlier passes of one Save have learnt of pointers into other blocks.
 type layout struct {
 	inside   map[reference]interior
-	outer    map[reference]bool // the blocks that they lead into
-	replaced map[*node]bool     // the references that are written whole, and not as a patch
+	outer    map[reference]bool   // the blocks that they lead into, and the slices that are in two places
+	replaced map[*node]bool       // the references that are written whole, and not as a patch
+	linked   map[reference]string // the paths of the slices that have stayed in their places, and are in another too
 }
 
 // A differ writes the patch of a value against its node. Each of its methods reports whether there is one, and
@@ -44,9 +45,10 @@ type layout struct {
 type differ struct {
 	*encoder
 	names   []string
-	stayed  map[reference]bool  // the blocks of the baseline that are still in their places
+	stayed  map[reference]*node // the blocks of the baseline that are still in their places
 	placed  map[reference]*node // the blocks that are in a place of the baseline
 	aliases []*node             // those that have kept their addresses
+	moved   []move
 	scratch []byte
 }
 
@@ -57,7 +59,7 @@ func (d *differ) learn() (again bool) {
 		d.replaced[n] = true
 	}
 	if d.inside == nil && d.pointers {
-		d.inside, d.outer = interiors(d.blocks), map[reference]bool{}
+		d.inside = interiors(d.blocks)
 		for _, in := range d.inside {
 			d.outer[in.block] = true
 		}
@@ -70,8 +72,52 @@ func (d *differ) learn() (again bool) {
 		}
 	}
 	for _, n := range d.aliases {
-		if !d.stayed[n.block] {
+		if d.stayed[n.block] == nil {
 			replace(n)
+		}
+	}
+	return d.learnMoves() || again
+}
+
+// A move is a slice in the place of the baseline that another one had.
+type move struct {
+	ref reference
+	to  *node
+}
+
+// learnMoves finds the slices that are in two places, such as the current slot of a window, or that have left one of
+// two. A restore would make two copies of the first, and would write the patch of the second into both places.
+func (d *differ) learnMoves() (again bool) {
+	for ref, path := range d.linked {
+		if path != "" && d.stayed[ref] == nil { // what held the slice is written whole now
+			d.linked[ref] = ""
+			again = true
+		}
+	}
+	if len(d.moved) == 0 {
+		return again
+	}
+	uses := map[reference]int{}
+	for _, m := range d.moved {
+		uses[m.ref] = 0
+		if m.to.len == 0 {
+			uses[m.ref] = -1 // it was noted both when it was placed and when it was written
+		}
+	}
+	for _, ref := range d.blocks {
+		if n, moved := uses[ref]; moved {
+			uses[ref] = n + 1
+		}
+	}
+	for _, m := range d.moved {
+		_, tried := d.linked[m.ref]
+		switch home := d.stayed[m.ref]; {
+		case home != nil && !tried:
+			d.linked[m.ref] = home.path
+			again = true
+		case uses[m.ref] > 1, m.ref.len == m.to.len && d.stayed[m.to.ref] != nil:
+			d.outer[m.ref], d.replaced[m.to] = true, true
+			again = true
 		}
 	}
 	return again
@@ -79,12 +125,20 @@ func (d *differ) learn() (again bool) {
 
 func (d *differ) diff(v reflect.Value, t *info, n *node) bool {
 	switch {
-	case t.class == handleClass, t.class == lockClass, d.err != nil:
+	case t.class == lockClass, d.err != nil:
 		return false
+	case t.class == handleClass:
+		d.checkWriter(v)
+		return false
+	case t.class == fixedClass:
+		return d.fixed(v, t, n)
+	case t.class == cellClass:
+		return d.cell(load(v, t), t.elem, n.parts[0])
 	case t.class == tupleClass:
 		return !v.IsZero() && d.replace(v, t)
 	case t.class == syncMapClass:
-		return entriesOf(v) != n.len && d.replace(v, t)
+		d.checkSyncMap(v, n)
+		return false
 	case t.class == structClass:
 		return d.members(v, t, n)
 	case t.class == interfaceClass:
@@ -124,13 +178,17 @@ func (d *differ) reference(v reflect.Value, t *info, n *node) bool {
 	case d.replaced[n]:
 		return d.replace(v, t)
 	case n.isShared():
+		d.checkCaptured(v, n)
 		return ref != n.ref && d.replace(v, t)
 	case n.role == aliasRole && ref == n.ref:
 		d.aliases = append(d.aliases, n)
 		return false
-	case n.role == aliasRole, anchored:
+	case n.role == aliasRole, anchored, ref != n.ref && d.linked[ref] != "":
 		return d.replace(v, t)
 	case t.class == listClass:
+		if ref != n.ref && ref.size() > 0 {
+			d.moved = append(d.moved, move{ref, n})
+		}
 		d.place(ref, n)
 		return d.elements(v, t, n)
 	case ref.at == nil || n.ref.at == nil:
@@ -156,7 +214,7 @@ func (d *differ) place(ref reference, n *node) {
 	}
 	d.placed[ref] = n
 	if ref == n.ref {
-		d.stayed[ref] = true
+		d.stayed[ref] = n
 	}
 	if n.ref.at != nil {
 		d.places[ref] = n.path
@@ -195,6 +253,7 @@ func (d *differ) members(v reflect.Value, t *info, n *node) (changed bool) {
 		d.out = append(d.out, 0, 0, 0, 0)
 		body := len(d.out)
 		d.at.push(m.name)
+		d.checkQueue(v, t, n, i)
 		if d.keepIf(d.diff(m.of(v), m.info, n.parts[i]), head) {
 			changed = true
 			binary.LittleEndian.PutUint32(d.out[body-4:], uint32(len(d.out)-body))
@@ -210,9 +269,7 @@ func (d *differ) members(v reflect.Value, t *info, n *node) (changed bool) {
 }
 
 // passing are the handles that a call sets again whenever it needs them.
-var passing = []reflect.Type{
-	reflect.TypeFor[error](), reflect.TypeFor[context.Context](), reflect.TypeFor[tuple.Emitter](),
-}
+var passing = []reflect.Type{reflect.TypeFor[context.Context](), reflect.TypeFor[tuple.Emitter]()}
 
 // openedLate returns the name of a handle in a struct that was nil after Prepare and is set now; "" if there is none.
 func openedLate(v reflect.Value, t *info, n *node) string {

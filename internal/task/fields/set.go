@@ -22,6 +22,7 @@ type Set struct {
 	paths    map[string]reflect.Value // the references of the baseline, by their paths
 	anchors  map[reference]string     // the paths of its handles and its shared memory
 	settings map[string]setting       // by their paths
+	buffers  map[unsafe.Pointer]bool  // the addresses of its byte buffers and string builders
 	locks    []sync.Locker
 }
 

@@ -63,7 +63,7 @@ func (e *encoder) noteSize(v reflect.Value, t *info) {
 	e.kinds[k] = common{size: size}
 }
 
-// noteCopy notes a field that has the name of one of the factory's settings.
+// noteCopy notes a regular expression, or a field that has the name of one of the factory's settings.
 func (e *encoder) noteCopy(t *info, leaf []byte) {
 	k := e.kind(t)
 	if was, known := e.kinds[k]; !known {
@@ -74,8 +74,9 @@ func (e *encoder) noteCopy(t *info, leaf []byte) {
 }
 
 // madeFrom reports whether the values of a kind seem to be made from the setting.
-func (c common) madeFrom(s setting, field string) bool {
-	return s.size > 0 && c.size == s.size || bytes.Equal(c.leaf, s.leaf) && strings.EqualFold(field, s.name)
+func (c common) madeFrom(s setting, k kind) bool {
+	mayCopy := k.Type == regexpType || strings.EqualFold(k.field, s.name)
+	return s.size > 0 && c.size == s.size || mayCopy && bytes.Equal(c.leaf, s.leaf)
 }
 
 // appendSettings appends the settings that the written values seem to be made from.
@@ -83,7 +84,7 @@ func (e *encoder) appendSettings(data []byte) []byte {
 	found := map[string]bool{}
 	for k, c := range e.kinds {
 		for path, s := range e.settings {
-			if c.madeFrom(s, k.field) {
+			if c.madeFrom(s, k) {
 				found[string(stored.AppendText(stored.AppendText(stored.AppendText(nil, k.field), path), s.leaf))] = true
 			}
 		}

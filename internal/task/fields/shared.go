@@ -50,6 +50,8 @@ func (f *finder) compare(a, b reflect.Value, t *info) {
 		return
 	}
 	switch t.class {
+	case cellClass:
+		f.compare(load(a, t), load(b, t), t.elem)
 	case structClass:
 		for _, m := range t.members {
 			switch x, y := m.of(a), m.of(b); {
@@ -82,10 +84,10 @@ func (f *finder) compare(a, b reflect.Value, t *info) {
 	}
 }
 
-// target returns the memory that a pointer, a map or a slice refers to; nil if there is none.
+// target returns the memory that a pointer, a map, a channel or a slice refers to; nil if there is none.
 func target(v reflect.Value) unsafe.Pointer {
 	switch kind := v.Kind(); {
-	case kind == reflect.Map,
+	case kind == reflect.Map, kind == reflect.Chan,
 		kind == reflect.Pointer && v.Type().Elem().Size() > 0,
 		kind == reflect.Slice && v.Cap() > 0 && v.Type().Elem().Size() > 0:
 		return v.UnsafePointer()

@@ -20,7 +20,7 @@ const (
 	handleClass  class = iota // not at all
 	lockClass                 // sync.Mutex and sync.RWMutex
 	tupleClass                // not at all, and it is an error to keep one
-	syncMapClass              // not at all, and it is an error to fill one
+	syncMapClass              // not at all, and it is an error to change one
 
 	scalarClass // booleans, numbers and strings
 	formClass   // by package codec
@@ -32,6 +32,8 @@ const (
 	mapClass
 	pointerClass
 	interfaceClass
+	cellClass  // atomic.Pointer and atomic.Value, as what they hold
+	fixedClass // functions, errors and regular expressions, which are replaced whole; see fixed.go
 )
 
 // An info describes a type.
@@ -100,6 +102,11 @@ func (c *catalog) info(t reflect.Type) *info {
 		if x.elem.class == handleClass || x.key != nil && x.key.class == handleClass {
 			x.class = handleClass
 		}
+	case cellClass:
+		x.elem = c.info(heldBy(t))
+		if x.elem.class == handleClass {
+			x.class = handleClass
+		}
 	}
 	return x
 }
@@ -120,6 +127,9 @@ func (c *catalog) classify(t reflect.Type) (class, *codec.Whole) {
 		if form, err := codec.WholeFor(t); err == nil {
 			return formClass, form
 		}
+	}
+	if isFixed(t) {
+		return fixedClass, nil
 	}
 	switch t.Kind() {
 	case reflect.Chan, reflect.Func, reflect.UnsafePointer, reflect.Uintptr:
@@ -161,7 +171,11 @@ func (c *catalog) classifyStruct(t reflect.Type) class {
 	switch pkg := t.PkgPath(); {
 	case pkg == "sync/atomic" && slices.Contains([]string{"Bool", "Int32", "Int64", "Uint32", "Uint64"}, t.Name()):
 		return atomicClass
-	case c.isOwn(pkg), showsAll(t), within(pkg, "math/rand") && t.Name() == "Rand", isData(t, map[reflect.Type]bool{}):
+	case pkg == "sync/atomic" && (t.Name() == "Value" || strings.HasPrefix(t.Name(), "Pointer[")):
+		return cellClass
+	case within(pkg, "math/rand") && (t.Name() == "Rand" || t.Name() == "Zipf"):
+		return structClass
+	case c.isOwn(pkg), showsAll(t), isData(t, map[reflect.Type]bool{}):
 		return structClass
 	}
 	return handleClass
@@ -212,9 +226,6 @@ func isData(t reflect.Type, seen map[reflect.Type]bool) bool {
 // mayHoldData reports whether the value in an interface decides what becomes of it. An io.Writer is a handle even if it
 // holds a buffer.
 func (c *catalog) mayHoldData(t reflect.Type) bool {
-	if t == reflect.TypeFor[error]() {
-		return false
-	}
 	isBolt := t.Implements(reflect.TypeFor[bolt.Bolt]())
 	pkg := t.PkgPath()
 	return t.NumMethod() == 0 || isBolt || c.isOwn(pkg) || within(pkg, "hash", "math/rand", "container", "sort")
