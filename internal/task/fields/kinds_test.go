@@ -74,8 +74,8 @@ func (u *unusual) execute(n int) string {
 		u.rows[n%2] = []int{0}
 		u.row = u.rows[n%2]
 	}
-	return fmt.Sprint(u.value.Load(), u.pointer.Load(), u.late.Load(), u.zipf.Uint64(), u.pattern, u.patterns, u.step(n),
-		u.failures, cap(u.batch), cap(u.batches[n%2]), u.slots, u.rows, u.limits, u.defaults)
+	return fmt.Sprint(u.value.Load(), u.pointer.Load(), u.late.Load(), u.zipf.Uint64(), u.pattern, u.patterns,
+		u.step(n), u.failures, cap(u.batch), cap(u.batches[n%2]), u.slots, u.rows, u.limits, u.defaults)
 }
 
 func TestUnusualFieldsAreRestoredAndUndone(t *testing.T) {

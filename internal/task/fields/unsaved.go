@@ -66,7 +66,10 @@ func servesGoroutine(m member) bool {
 	case reflect.TypeFor[sync.WaitGroup](), reflect.TypeFor[*sync.WaitGroup](), reflect.TypeFor[context.CancelFunc]():
 		return true
 	}
-	return m.Kind() == reflect.Chan && (m.Elem().Size() == 0 || m.Elem().Kind() == reflect.Bool || m.Elem() == errorType)
+	if m.Kind() != reflect.Chan {
+		return false
+	}
+	return m.Elem().Size() == 0 || m.Elem().Kind() == reflect.Bool || m.Elem() == errorType
 }
 
 // noteBuffer notes a struct of the baseline that a writer may write to.
