@@ -65,6 +65,7 @@
 // So in a stream with allow_msg_schedules a hole is no loss if such a message follows it, one for each hole.
 // The source looks ahead for these with a second consumer. They excuse no hole at the front of a stream that is
 // nearly full, nor one that may have expired unless the schedules that the source had passed were gone by then.
+// With allow_msg_ttl that is never certain.
 //
 // # How a message is stored once
 //
@@ -145,8 +146,9 @@
 // message, each hole is a MissingError.
 //
 // The message that ends a schedule does not name its sequence number. So a message that is removed by hand, by a
-// rollup or by its own TTL is missed only at the last hole that lacks an ending, and not at all if a schedule that the
-// source had passed has ended behind it. An unread schedule that was replaced, or removed by hand, is a MissingError.
+// rollup, by its own TTL or by a limit that was raised afterwards is missed only at the last hole that lacks an ending,
+// and not at all if a schedule that the source had passed has ended behind it. An unread schedule that was replaced, or
+// removed by hand, is a MissingError.
 //
 // A mirror with a filter has holes for what it leaves out. A message that the mirror takes after
 // the source began, and that is deleted from its middle, is taken for such a hole; and a hole at

@@ -76,12 +76,17 @@ func (c *consumer) wereSchedules(ctx context.Context, from, to, holes uint64) (b
 	if err != nil {
 		return false, err
 	}
+	if info.State.FirstSeq > from && pushesOut(&info.Config) && nearlyFull(info) {
+		return false, nil
+	}
+	expired, err := c.mayHaveExpired(ctx, info, from)
+	if err != nil || expired && info.Config.AllowMsgTTL { // there a schedule can outlive max_age
+		return false, err
+	}
 	var since int64 // only later endings count
-	if info.State.FirstSeq > from {
-		if pushesOut(&info.Config) && nearlyFull(info) {
-			return false, nil
-		}
-		since = c.passedExpiry(info)
+	if expired {
+		// By then max_age has removed all that the source has passed, so no schedule of it can end later.
+		since = nanosOf(time.Unix(0, c.span.witness.time).Add(info.Config.MaxAge))
 	}
 	after := max(to, c.span.base) // the schedules of earlier endings were holes when the source began
 	passed := sort.Search(len(e.unused), func(i int) bool { return e.unused[i].seq > after })
@@ -101,14 +106,18 @@ func nearlyFull(info *jetstream.StreamInfo) bool {
 	return c.MaxMsgs > 0 && messages+1 >= c.MaxMsgs-c.MaxMsgs/10 || c.MaxBytes > 0 && bytes >= c.MaxBytes-c.MaxBytes/10
 }
 
-// passedExpiry returns when max_age has removed all that the source has passed, so that no schedule of it can end
-// later. It returns 0 if that time has not come: then no unread message has expired either.
-func (c *consumer) passedExpiry(info *jetstream.StreamInfo) int64 {
-	expiry := time.Unix(0, c.span.witness.time).Add(info.Config.MaxAge)
-	if info.Config.MaxAge == 0 || info.TimeStamp.Before(expiry) {
-		return 0
+// mayHaveExpired reports whether max_age can have removed the message with a sequence number.
+func (c *consumer) mayHaveExpired(ctx context.Context, info *jetstream.StreamInfo, seq uint64) (bool, error) {
+	inOrder := !info.Config.AllowMsgTTL // else a message that never expires can stay at the front
+	if info.Config.MaxAge == 0 || inOrder && info.State.FirstSeq <= seq {
+		return false, nil
 	}
-	return nanosOf(expiry)
+	previous, err := c.leader.at(ctx, seq-1)
+	earliest := max(previous.time, c.span.created) // the message is no older
+	if c.span.witness.seq < seq {
+		earliest = max(earliest, c.span.witness.time)
+	}
+	return !info.TimeStamp.Before(time.Unix(0, earliest).Add(info.Config.MaxAge)), err
 }
 
 // findEndings reads headers until so many endings after a time are unused, or the stream ends.

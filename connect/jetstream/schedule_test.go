@@ -19,6 +19,11 @@ import (
 
 func allowSchedules(c *jetstream.StreamConfig) { c.AllowMsgSchedules = true }
 
+func keepForAnHour(c *jetstream.StreamConfig) {
+	c.AllowMsgSchedules, c.MaxAge = true, time.Hour
+	c.Storage = jetstream.MemoryStorage // a file store has a clock of its own
+}
+
 // schedule has the server publish to out.d after a time.
 func (g *stage) schedule(name any, after time.Duration) {
 	due := "@at " + time.Now().Add(after).UTC().Format(time.RFC3339)
@@ -104,6 +109,60 @@ func TestEndingsHideNoLossByLimits(t *testing.T) {
 			}
 			if got, err := resume(); !errors.As(err, new(*MissingError)) {
 				g.Errorf("messages %.40q, error %v", got, err)
+			}
+		})
+	}
+}
+
+// The source knows a newer message than the one that expires, because it stops within a backlog.
+func TestEndingHidesNoExpiryInABacklog(t *testing.T) {
+	onStage(t, "backlog", keepForAnHour, func(g *stage) {
+		g.schedule("passed", 55*time.Minute)
+		must.Get(g.js.Publish(g.Context(), "out.read", nil))
+		must.Get(g.js.Publish(g.Context(), "out.lost", nil))
+		time.Sleep(50 * time.Minute)
+		must.Get(g.js.Publish(g.Context(), "out.new", nil))
+		r := begun(g.T, Messages(g.config.Conn, "out"))
+		var before []byte
+		note := func(m Message) {
+			if m.Subject == "out.lost" {
+				before = taskOf(r).Position(nil)
+			}
+		}
+		for ; before == nil; time.Sleep(time.Millisecond) {
+			if err := r.Next(g.Context(), note); !errors.Is(err, spout.ErrIdle) {
+				check(g, err)
+			}
+		}
+		check(g, taskOf(r).Close())
+		time.Sleep(11 * time.Minute)
+		check(g, taskOf(r).Seek(before))
+		if got, err := g.readAll(r); !errors.As(err, new(*MissingError)) {
+			g.Errorf("messages %q, error %v", got, err)
+		}
+	})
+}
+
+// A message that never expires can be a schedule that ends late, and keeps the stream's front before the hole.
+func TestEndingHidesNoExpiryBesideAMessageThatStays(t *testing.T) {
+	allowTTL := func(c *jetstream.StreamConfig) {
+		keepForAnHour(c)
+		c.AllowMsgTTL = true
+	}
+	for _, stays := range []string{"schedule", "front"} {
+		onStage(t, stays, allowTTL, func(g *stage) {
+			m := &nats.Msg{Subject: "out.stays", Header: nats.Header{"Nats-TTL": {"never"}}}
+			if stays == "schedule" {
+				m.Header.Set(scheduleHeader, "@at "+time.Now().Add(90*time.Minute).UTC().Format(time.RFC3339))
+				m.Header.Set("Nats-Schedule-Target", "out.d")
+			}
+			must.Get(g.js.PublishMsg(g.Context(), m))
+			g.schedule("passed", 50*time.Minute)
+			resume := g.readAndLeave()
+			must.Get(g.js.Publish(g.Context(), "out.lost", nil))
+			time.Sleep(95 * time.Minute)
+			if got, err := resume(); !errors.As(err, new(*MissingError)) {
+				g.Errorf("messages %q, error %v", got, err)
 			}
 		})
 	}

@@ -31,7 +31,8 @@ type Message struct {
 	// ID is the message's id, the header Nats-Msg-Id: a stream drops a message whose id it took within its duplicate window.
 	// A sink makes one if it is empty; see the package's comment. It also does for a message that was read, and reaches
 	// the sink with the Seq, the Header and the ID that it came with. To keep that id, give it to a new Message.
-	// If its Header was replaced, the ID counts as yours, and a sink fails if the stream drops a copy that differs.
+	// If its Header was replaced, the ID counts as yours. A sink fails if the stream drops a copy with another subject
+	// or header, or with other data and a header that has no Nats-Msg-Id.
 	ID string
 	// Seq is the number of the message in its stream. Of a message that has one a sink leaves out the headers that say how it
 	// came there: Nats-Stream-Source, Nats-Batch-…, Nats-Scheduler, Nats-Schedule-Next, Nats-Incr and
