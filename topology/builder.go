@@ -149,7 +149,7 @@ func (n *Node) Stream(name string, fields ...string) *Node {
 //
 // It gives way to a sink that writes by key, where a key would end on a stale value. The sink gets each key in one
 // task. On the way to it, each sending task keeps to one task of the reader, and the plan warns if that leaves some
-// without work. That way begins at the last bolt that has fields and reads by a grouping such as GroupBy or Global.
+// without work. Use Rebalance where the order does not matter, as before the counter of a word count.
 func (n *Node) Shuffle(from string) *Node { return n.read(input{from: from, grouping: Shuffle}) }
 
 // Rebalance is a Shuffle that declares that the order of the tuples does not matter. It deals them out in turn also

@@ -59,7 +59,6 @@ type Operator struct {
 	// Of a bolt; see findKeys.
 	writesByKey bool          // it, or a part of it
 	keys        bridge.NewKey // nil unless it does so by the very tuples that it reads
-	stateless   bool
 }
 
 // TimedUnder reports whether the logs of the operator's tasks have a place for timers, under the rules r (see bolt.Task.Rules). It is for

@@ -12,8 +12,8 @@ import (
 // A sink that writes by key ends on a stale value if two tuples of a key overtake each other on their way to it. So
 // the edges on that way do not deal their tuples out: as between typed steps, each sender keeps to one target.
 //
-// The way begins at a spout, at a Rebalance, or at a bolt with state that has chosen its tuples by another grouping.
-// Such a bolt, like the counter of a word count, gives its results an order of its own.
+// The way begins at a spout, at a Rebalance, or at a typed step whose results do not depend on order, such as Count.
+// It leads through every bolt, as through a Process: nothing tells one that counts from one that keeps the last value.
 
 // findKeys notes whether an operator's bolt writes by key, and what the keys of its input are. These are unknown if
 // other code comes before the sink, in a chain or a wrapper.
@@ -22,7 +22,6 @@ func (o *Operator) findKeys(made bolt.Bolt) {
 	if _, chained := made.(bolt.Composition); chained {
 		parts = parts[1:]
 	}
-	o.stateless = true
 	for i, p := range parts {
 		keys := keysOf(p.Value)
 		if i == 0 {
@@ -30,7 +29,6 @@ func (o *Operator) findKeys(made bolt.Bolt) {
 		}
 		wrapsSink := slices.ContainsFunc(usercode.Wrapped(p.Value), func(b bolt.Bolt) bool { return keysOf(b) != nil })
 		o.writesByKey = o.writesByKey || keys != nil || wrapsSink
-		o.stateless = o.stateless && usercode.KeepsNothing(p.Value)
 	}
 }
 
@@ -69,7 +67,7 @@ func (w way) into(o *Operator) {
 	}
 	w.seen[o] = true
 	for _, e := range o.Inputs {
-		if e.rebalances || !e.spreads() && !o.stateless && o != w.sink {
+		if e.rebalances {
 			continue
 		}
 		if e.spreads() && o.Parallel > 1 && !e.bySinkKey() && !e.forward {

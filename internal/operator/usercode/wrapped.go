@@ -34,9 +34,3 @@ func wrapped(b any, depth int) (all []bolt.Bolt) {
 	}
 	return all
 }
-
-// KeepsNothing reports whether a bolt has no room for state: it is a function, or has no fields.
-func KeepsNothing(b any) bool {
-	t := pointee(reflect.TypeOf(b))
-	return t.Kind() == reflect.Func || t.Size() == 0
-}

@@ -92,9 +92,9 @@ func TestKeyedSinkGetsEachKeyInOrder(t *testing.T) {
 			passOn(b, "b", 2).LocalOrShuffle("a")
 			b.Bolt("out", x.bolt).Parallel(2).Shuffle("b")
 		},
-		"behind a Global without state": func(b *topology.Builder, x *table) {
+		"behind a bolt with state": func(b *topology.Builder, x *table) {
 			passOn(b, "a", 3).Shuffle("in")
-			passOn(b, "b", 1).Global("a")
+			b.Bolt("b", func() bolt.Bolt { return new(remembering) }).Global("a").Fields("n")
 			b.Bolt("out", x.bolt).Global("b")
 		},
 		"behind a bolt and a step": func(b *topology.Builder, x *table) {
@@ -148,11 +148,11 @@ func TestShuffleGivesWayOnlyToAKeyedSink(t *testing.T) {
 			a.Shuffle("in")
 			b.Bolt("out", bolt.NewCollector().New).Shuffle("a")
 		}, `"" false`, ""},
-		"a word count": {1, func(b *topology.Builder, a *topology.Node) {
+		"a bolt with state": {1, func(b *topology.Builder, a *topology.Node) {
 			a.Shuffle("in")
 			b.Bolt("count", func() bolt.Bolt { return new(remembering) }).Parallel(2).GroupBy("a", "n").Fields("n")
 			b.Bolt("out", x.bolt).Shuffle("count")
-		}, `"" false`, ""},
+		}, `"forward" true`, ""},
 		"a typed count": {1, func(b *topology.Builder, a *topology.Node) {
 			a.Shuffle("in")
 			stream.KeyBy(stream.Read[int64](stream.Of(b), "a"), same).Count("count")
