@@ -59,36 +59,11 @@ func (c *consumer) executeFrame() {
 	c.clock.align(c.work.Input)
 	for c.err == nil && !c.stopping.Load() {
 		if !c.paused {
-			item, err := cur.Next()
-			switch {
-			case err != nil:
-				// The frame's checksum is right, so its source emitted this. Tuples after it cannot be read.
-				c.fail(bolt.Permanent(fmt.Errorf("task %v: item %d of channel %v, and the rest of its frame, cannot be read: %w",
-					c.cfg.Task.Alias, cur.Seq()+1, c.cfg.Task.In[c.work.Input].ID, err)))
+			if item, err := cur.Next(); err != nil || item != tuple.Data {
+				if c.passMark(item, err) {
+					continue
+				}
 				return
-			case item == tuple.None:
-				c.frameDone()
-				return
-			case item == tuple.Watermark:
-				c.marks.frame++
-				c.clock.watermark(cur.Watermark())
-				continue
-			case item == tuple.Sample:
-				c.marks.frame++
-				c.takeSample()
-				continue
-			case item == tuple.End:
-				c.marks.frame++
-				c.clock.watermark(allTime)
-				c.handle(recovery.Event{Kind: recovery.EndOfInput, Input: c.work.Input})
-				continue
-			case item == tuple.Root && c.tracker != nil:
-				c.marks.frame++
-				c.turn(cur.Root())
-				continue
-			case item != tuple.Data:
-				c.marks.frame++
-				continue
 			}
 			if len(c.work.GivenUp) > 0 && c.giveUpAgain(cur.Tuple()) {
 				continue
@@ -147,6 +122,35 @@ func (c *consumer) executeFrame() {
 		}
 		c.called()
 	}
+}
+
+// passMark handles a result of the cursor's Next that is no tuple. It reports whether the frame has more to read.
+func (c *consumer) passMark(item tuple.Item, err error) bool {
+	cur := &c.cursor
+	if err != nil {
+		// The frame's checksum is right, so its source emitted this. Tuples after it cannot be read.
+		err = fmt.Errorf("task %v: item %d of channel %v, and the rest of its frame, cannot be read: %w",
+			c.cfg.Task.Alias, cur.Seq()+1, c.cfg.Task.In[c.work.Input].ID, err)
+		c.fail(bolt.Permanent(err))
+		return false
+	}
+	if item == tuple.None {
+		c.frameDone()
+		return false
+	}
+	c.marks.frame++
+	switch {
+	case item == tuple.Watermark:
+		c.clock.watermark(cur.Watermark())
+	case item == tuple.Sample:
+		c.takeSample()
+	case item == tuple.End:
+		c.clock.watermark(allTime)
+		c.handle(recovery.Event{Kind: recovery.EndOfInput, Input: c.work.Input})
+	case item == tuple.Root && c.tracker != nil:
+		c.turn(cur.Root())
+	}
+	return true
 }
 
 // openFrame puts the cursor before the first tuple of the frame that is delivered.
