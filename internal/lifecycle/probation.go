@@ -38,13 +38,13 @@ func (m *Machine) probation(now Millis, s State, r Reports, v *View) Decision {
 		limit = min(limit, m.atSince+v.Patience)
 	}
 	afterParking := s.goal == ToMove && s.parked != ""
-	busy := r.busyWithFirst()
+	busy, doing := r.busyWithFirst(), "is busy with"
 	if busy == nil && afterParking {
-		busy = r.awaitingFirst()
+		busy, doing = r.awaitingFirst(), "waits for"
 	}
 	if busy != nil && now < limit {
 		m.quietSince = now
-		why := fmt.Sprintf("task %s of the new program is busy with its first tuple", busy.Alias)
+		why := fmt.Sprintf("task %s of the new program %s its first tuple", busy.Alias, doing)
 		return Decision{Next: s, Why: why, Wake: min(now+busyLook, limit)}
 	}
 	eager := r.first(func(t *status.Task) bool { return t.Eager }) != nil
