@@ -101,7 +101,8 @@ func badLogin(c *trial) {
 	if !loud(s) {
 		c.failf("the credentials are refused, and the connector has reported neither an error nor a problem")
 	}
-	for line := range strings.Lines(strings.Join([]string{s.Err, s.Problem, s.LastError, r.status().Err, logged()}, "\n")) {
+	texts := []string{s.Err, s.Problem, s.LastError, r.status().Err, logged()}
+	for line := range strings.Lines(strings.Join(texts, "\n")) {
 		if strings.Contains(line, secret) || strings.Contains(line, url.QueryEscape(secret)) {
 			c.failf("the secret is in an error or in the log: %s", line)
 		}

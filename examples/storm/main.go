@@ -86,7 +86,7 @@ func (split) Execute(_ context.Context, t tuple.Tuple, out bolt.Emitter) error {
 	return nil
 }
 
-// count emits the running count of each word. A state.Map survives its task; a Go map would not.
+// count emits the running count of each word. A state.Map survives its task, and can be rescaled.
 type count struct{ counts *state.Map[string, int64] }
 
 func (c *count) Prepare(ctx bolt.Context) (err error) {

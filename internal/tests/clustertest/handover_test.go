@@ -17,7 +17,8 @@ func (f *fixture) handedOver() {
 		return append(append([]string{f.program("counter"), "--", "-out", r.out, "-gate", r.gate, "-rate", strconv.Itoa(calm)}, more...), r.text.pattern())
 	}
 	try := func(args ...string) ([]byte, error) {
-		return f.askback("operate", slices.Insert(args, 1, "--timeout", "60s")...) // another nimbus may have to take over
+		// Another nimbus may have to take over.
+		return f.askback("operate", slices.Insert(args, 1, "--timeout", "60s")...)
 	}
 	do := func(args ...string) {
 		f.t.Helper()
