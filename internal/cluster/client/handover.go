@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"fmt"
+	"maps"
 	"time"
 
 	"github.com/askback/askback/internal/cluster"
@@ -29,7 +31,16 @@ func (c *Client) Rollback(ctx context.Context, name string, choices savepoint.Ch
 	if err != nil {
 		return nil, err
 	}
-	return c.handed(ctx, r, q.Nonce, doing)
+	done, err := c.handed(ctx, r, q.Nonce, doing)
+	if cluster.CodeOf(err) == cluster.CodeConflict && rescaledSinceUpgrade(r) {
+		err = fmt.Errorf("%w\na rollback undoes the rescales since the upgrade: to keep the present numbers of tasks, "+
+			"give the earlier program to \"askback upgrade %s\"", err, name)
+	}
+	return done, err
+}
+
+func rescaledSinceUpgrade(r *cluster.Record) bool {
+	return r.Previous != nil && !maps.Equal(r.Previous.Rescaled, r.Rescaled)
 }
 
 // handoverEvery is how often the progress of a handover is read.
