@@ -65,6 +65,9 @@ func (r *Row) Any(v any) *Row {
 	if r.begin() {
 		start := len(r.buf)
 		buf, err := appendAny(r.buf, v)
+		if err != nil && strict { // a part may write itself by a method of its pointer, as big.Int does
+			buf, err = appendAny(r.buf, addressOf(v))
+		}
 		if err == nil && strict {
 			err = lost(reflect.ValueOf(v))
 		}
@@ -76,6 +79,13 @@ func (r *Row) Any(v any) *Row {
 		r.fits()
 	}
 	return r
+}
+
+// addressOf returns a pointer to a copy of v.
+func addressOf(v any) any {
+	p := reflect.New(reflect.TypeOf(v))
+	p.Elem().Set(reflect.ValueOf(v))
+	return p.Interface()
 }
 
 // whole appends a value whose content msgpack cannot reach, if it has another form. It reports whether it has.
@@ -121,8 +131,9 @@ func (t Tuple) Any(i int) any {
 	return x
 }
 
-// Decode decodes a field into what ptr points to, as github.com/vmihailenco/msgpack does: a struct, a map, a
-// slice and so on. Its error also stays with the tuple.
+// Decode decodes a field into what ptr points to: a struct, a map, a slice and so on. It reads a value of a spout or a
+// bolt as github.com/vmihailenco/msgpack does, and one of a typed step as another step would. Its error also stays
+// with the tuple.
 func (t Tuple) Decode(i int, ptr any) (err error) {
 	v := t.Raw(i)
 	if v == nil {
@@ -138,10 +149,34 @@ func (t Tuple) Decode(i int, ptr any) (err error) {
 			t.c.note(err)
 		}
 	}()
-	if v, err = plainValue(v); err != nil {
+	typed := wire.TypedReaderOf(ptr)
+	if typed == nil || t.c.loans.lenient {
+		return unpack(v, ptr, false)
+	}
+	if t.c.step() != "" {
+		// Package msgpack fits more values to another type than their own, but would lose a renamed field.
+		if err := typed.Read(v, ptr); err == nil || typed.Renamed(v) {
+			return err
+		}
+		return unpack(v, ptr, false)
+	}
+	// A bolt may have passed on the value of a step.
+	err = unpack(v, ptr, typed.Renamed(v))
+	if err != nil && typed.Read(v, ptr) == nil {
+		return nil
+	}
+	return err
+}
+
+// unpack decodes v by package msgpack. If strict, a field that a struct lacks is an error.
+func unpack(v []byte, ptr any, strict bool) error {
+	v, err := plainValue(v)
+	if err != nil {
 		return err
 	}
-	return msgpack.NewDecoder(bytes.NewReader(v)).Decode(ptr)
+	d := msgpack.NewDecoder(bytes.NewReader(v))
+	d.DisallowUnknownFields(strict)
+	return d.Decode(ptr)
 }
 
 // plainValue returns the value that v begins with, without the extensions that typed steps write.

@@ -32,8 +32,8 @@
 // however hostile, make a reader panic. None allocates more than a fixed multiple of the payload: some sixty times,
 // for Any on an array of empty maps. No check is made that a string is UTF-8: a string value holds any bytes.
 //
-// A stream of package stream carries a time outside of UTC as an extension that also holds its zone. Time, Any and Decode
-// read it as its instant in UTC, and a grouping by that field hashes the instant.
+// A stream of package stream carries a time outside of UTC as an extension that also holds its zone. Time and Any read
+// it as its instant in UTC, and a grouping by that field hashes the instant. Decode keeps the zone in a step's tuple.
 //
 // The same values always make the same bytes, because replay and [Hash] depend on it; see Row.
 package tuple

@@ -29,6 +29,7 @@ var forms sync.Map // formKey → func() (F, error)
 type formKey struct {
 	typ                 reflect.Type
 	key, exact, offsets bool
+	sender              sender
 }
 
 // For returns a type's flat form, in which formats 1 and 2 sent values; see Exact for the present one. It derives it at
@@ -36,7 +37,7 @@ type formKey struct {
 func For(t reflect.Type) (*Form, error) { return cached(t, deriver{}, derive) }
 
 func cached[F any](t reflect.Type, d deriver, derive func(reflect.Type, deriver) (F, error)) (F, error) {
-	key := formKey{t, d.key, d.exact, d.offsets}
+	key := formKey{t, d.key, d.exact, d.offsets, d.sender}
 	f, ok := forms.Load(key)
 	if !ok {
 		d.coders = map[reflect.Type]*coder{}

@@ -150,6 +150,7 @@ func pointerTo(t reflect.Type, elem *coder) *coder {
 type member struct {
 	name    string
 	head    []byte   // the name as a msgpack string
+	emitted string   // its name in what spouts and bolts emit
 	aliases []string // in state it is also read under these, so that it can be renamed
 	offset  uintptr
 	typ     reflect.Type

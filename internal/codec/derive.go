@@ -50,6 +50,8 @@ type deriver struct {
 	key      bool           // for keys
 	exact    bool           // see Exact
 	offsets  bool           // see WithOffsets
+	sender   sender         // not 0: the coders only read, across the bridge; see bridge.go
+	renamed  [][]byte       // then the encoded names of the fields that package msgpack names otherwise
 	static   bool           // an empty interface is refused like any other
 	parts    []reflect.Type // that were looked into, besides those in coders
 	coders   map[reflect.Type]*coder
@@ -90,6 +92,9 @@ func (d *deriver) derive(t reflect.Type, path string) *coder {
 	}
 	d.above = append(d.above, t)
 	c := d.make(t, path)
+	if d.sender == boltSends {
+		c = orEmitted(t, c)
+	}
 	d.above = d.above[:len(d.above)-1]
 	if c.nests >= tuple.MaxDepth {
 		d.problem(path, "flatten the type, or "+marshaler, "nests arrays and maps %d deep, and a tuple's may at most %d", c.nests, tuple.MaxDepth-1)
@@ -204,6 +209,9 @@ func (d *deriver) structure(t reflect.Type, path string) *coder {
 	if d.key {
 		return sequenceOf(members)
 	}
+	if d.sender != 0 {
+		return d.bridgedStruct(t, members)
+	}
 	slices.SortFunc(members, func(a, b member) int { return bytes.Compare(a.head, b.head) })
 	return structOf(members, nil)
 }
@@ -239,7 +247,7 @@ func (d *deriver) collect(t reflect.Type, path string, offset uintptr, members *
 		switch {
 		case f.Name == "_":
 			continue
-		case tag == "-":
+		case tag == "-", d.sender == stepSends && !f.IsExported() && !f.Anonymous:
 			all = false
 			continue
 		case f.Anonymous && !tagged && f.Type.Kind() == reflect.Struct && !isTime(f.Type) && formOf(f.Type) == noForm:
@@ -263,6 +271,7 @@ func (d *deriver) collect(t reflect.Type, path string, offset uintptr, members *
 		}
 		*members = append(*members, member{
 			name: name, head: append(wire.AppendStr(nil, len(name)), name...), offset: offset + f.Offset, typ: f.Type, coder: d.derive(f.Type, at),
+			emitted: msgpackName(f),
 		})
 	}
 	return all

@@ -185,7 +185,7 @@ func readDynamic(src []byte, depth int) (v any, rest []byte, err *tuple.FieldErr
 		return nil, src[1:], nil
 	case c == wire.True || c == wire.False:
 		return c == wire.True, src[1:], nil
-	case c == wire.Float64:
+	case c == wire.Float64 || c == wire.Float32:
 		x, _ := wire.Number(src)
 		return x, src[wire.Width[c]:], nil
 	case wire.IsMap(c):
@@ -198,6 +198,9 @@ func readDynamic(src []byte, depth int) (v any, rest []byte, err *tuple.FieldErr
 	}
 	if n, negative, ok := wire.Integer(src); ok && uint64(int(n)) == n && int(n) < 0 == negative {
 		return int(n), after(src), nil
+	}
+	if when, ok := wire.Timestamp(src); ok { // as a bolt emits it
+		return when, after(src), nil
 	}
 	switch goType, value, ok := wire.Dynamic(src); {
 	case goType == dynamicMap:

@@ -2,7 +2,6 @@ package operator
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/codec/lane"
@@ -28,7 +27,9 @@ func (t *Type) Match(stream []string) (spelled, missing []string, err error) {
 		if slices.Contains(stream, name) {
 			continue
 		}
-		alike := func(other string) bool { return folded(other) == folded(name) && !slices.Contains(own, other) }
+		alike := func(other string) bool {
+			return codec.Folded(other) == codec.Folded(name) && !slices.Contains(own, other)
+		}
 		i := slices.IndexFunc(spelled, alike)
 		if i < 0 || slices.ContainsFunc(spelled[i+1:], alike) {
 			missing = append(missing, name)
@@ -38,10 +39,6 @@ func (t *Type) Match(stream []string) (spelled, missing []string, err error) {
 	}
 	return spelled, missing, nil
 }
-
-var separators = strings.NewReplacer("_", "", "-", "")
-
-func folded(name string) string { return strings.ToLower(separators.Replace(name)) }
 
 // respelled returns the fields of a stream as the type knows them.
 func (t *Type) respelled(f *tuple.Fields) (*tuple.Fields, error) {

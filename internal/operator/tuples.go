@@ -42,6 +42,9 @@ func (t *Type) take(f *tuple.Fields, to Push, x *Instance, toExact bool) (func(t
 // reader returns one for the goroutine of a task. Its strings share blocks unless the task's state could keep one.
 func (t *Type) reader(f *tuple.Fields, x *Instance, toExact bool) (*codec.FormReader, error) {
 	c, err := FormUnder(x.rules, t.Type, toExact)
+	if t.ofRows {
+		c, err = codec.OfRows(t.Type)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -19,6 +19,9 @@ import (
 // The methods of bolts and writers were checked with the plan.
 func (c *Core) inspectOperator() error {
 	t, lender := c.cfg.Task, &c.outputs.lender
+	if c.op.typed == nil {
+		c.consumer.cursor.Watch(c.outputs.main)
+	}
 	if lender.Lenient {
 		return nil
 	}
@@ -41,9 +44,6 @@ func (c *Core) inspectOperator() error {
 	if err := errors.Join(errs...); err != nil {
 		c.op = resolved{} // it is not closed, since another task may be using it
 		return bolt.Permanent(fmt.Errorf("operator %q: %w", t.Operator.Name, err))
-	}
-	if c.op.typed == nil {
-		c.consumer.cursor.Watch(c.outputs.main)
 	}
 	return nil
 }
