@@ -60,7 +60,7 @@ func (t *Topology) read(from string, typ *operator.Type) *output {
 type compilable struct{ t *Topology }
 
 // Declare implements bridge.Steps.
-func (s compilable) Declare(into *topology.Builder, r bridge.Request) (map[bridge.Subscription]string, bool) {
+func (s compilable) Declare(into *topology.Builder, r bridge.Request) (map[bridge.Subscription]bridge.Stream, bool) {
 	s.t.compiling.Lock()
 	defer s.t.compiling.Unlock()
 	return compile(s.t, into, r)

@@ -16,7 +16,7 @@ import (
 )
 
 // compile adds the operators of a topology's steps to a builder; see bridge.Steps.
-func compile(t *Topology, b *topology.Builder, r bridge.Request) (map[bridge.Subscription]string, bool) {
+func compile(t *Topology, b *topology.Builder, r bridge.Request) (map[bridge.Subscription]bridge.Stream, bool) {
 	c := operatorsOf(t, r)
 	if len(c.problems) == 0 { // else the links to spouts and bolts are broken
 		c.check()

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/askback/askback/internal/bridge"
+	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/stored/meaning"
 	"github.com/askback/askback/topology"
@@ -264,15 +265,19 @@ func (in *channelIn) aimOfRows() meaning.NewAim {
 }
 
 // streamsForBolts returns the stream of an operator for each subscription of a bolt to a step.
-func (c *compiler) streamsForBolts() map[bridge.Subscription]string {
-	streams := map[bridge.Subscription]string{}
+func (c *compiler) streamsForBolts() map[bridge.Subscription]bridge.Stream {
+	streams := map[bridge.Subscription]bridge.Stream{}
 	for _, n := range c.t.rows {
 		for _, in := range c.of[n].inputs {
 			if in.ofRows() {
 				continue
 			}
+			read := bridge.Stream{Name: in.subscription()}
+			if form, err := codec.Exact(in.stream.from.typ.Type); err == nil { // else Build fails
+				read.Decimals = form.Decimals()
+			}
 			for _, r := range in.readers {
-				streams[bridge.Subscription{Bolt: n.name, Input: r.port}] = in.subscription()
+				streams[bridge.Subscription{Bolt: n.name, Input: r.port}] = read
 			}
 		}
 	}

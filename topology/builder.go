@@ -117,6 +117,7 @@ type (
 	input struct {
 		from     string
 		step     string // see Edge.Step
+		decimals []int  // see Edge.Decimals
 		grouping Grouping
 		fields   []string
 		name     string
@@ -165,7 +166,8 @@ func (n *Node) LocalOrShuffle(from string) *Node {
 	return n.read(input{from: from, grouping: LocalOrShuffle})
 }
 
-// GroupBy reads from by key: the tuples with equal values in these fields come to the same task.
+// GroupBy reads from by key: the tuples with equal values in these fields come to the same task. An integer
+// never equals a float. Decimals must all have one scale, or all be trimmed: a task fails if it sees a mixture.
 func (n *Node) GroupBy(from string, fields ...string) *Node {
 	return n.read(input{from: from, grouping: GroupBy, fields: fields})
 }

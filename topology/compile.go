@@ -399,7 +399,7 @@ func (c *compiler) inputs(o *Operator, n *Node) {
 			continue
 		}
 		e := &Edge{
-			From: s.Operator, Stream: s, To: o, Input: len(o.Inputs), Step: in.step,
+			From: s.Operator, Stream: s, To: o, Input: len(o.Inputs), Step: in.step, Decimals: in.decimals,
 			Grouping: in.grouping, Fields: c.key(at, in, s), Name: in.name, Pick: in.pick, PickMany: in.pickMany,
 			rebalances: in.rebalances,
 		}

@@ -45,13 +45,13 @@ func (b *Builder) withSteps() *Builder {
 }
 
 // subscribedTo returns a copy of the node that reads the streams of operators in place of steps.
-func (n *Node) subscribedTo(streams map[bridge.Subscription]string) *Node {
+func (n *Node) subscribedTo(streams map[bridge.Subscription]bridge.Stream) *Node {
 	other := *n
 	other.inputs = slices.Clone(n.inputs)
 	for i := range other.inputs {
 		in := &other.inputs[i]
 		if stream, ok := streams[bridge.Subscription{Bolt: n.op.Name, Input: i}]; ok {
-			in.step, in.from = in.from, stream
+			in.step, in.from, in.decimals = in.from, stream.Name, stream.Decimals
 		}
 	}
 	return &other

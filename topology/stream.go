@@ -40,6 +40,8 @@ type Edge struct {
 
 	// Step is the typed step that a bolt has subscribed to, as "step" or "step:output". It is "" on other edges.
 	Step string
+	// Decimals are the indices of the fields that are decimals in the values of that step.
+	Decimals []int
 
 	streams []tuple.Stream // of From, as To knows them
 

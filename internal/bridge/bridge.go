@@ -15,10 +15,10 @@ type Bridge[B any] struct {
 
 // Steps are the typed steps of a topology.
 type Steps[B any] interface {
-	// Declare adds the operators of the steps to a builder that has none. It returns the stream, "op" or "op:name",
+	// Declare adds the operators of the steps to a builder that has none. It returns the stream
 	// of each subscription to a step. If the steps are in error, it adds only their errors, and ok is false.
 	// It may be called from several goroutines at once.
-	Declare(into B, r Request) (streams map[Subscription]string, ok bool)
+	Declare(into B, r Request) (streams map[Subscription]Stream, ok bool)
 }
 
 // A Request describes one Build.
@@ -49,6 +49,12 @@ type Input struct {
 type Subscription struct {
 	Bolt  string
 	Input int
+}
+
+// A Stream is what a bolt reads by a subscription to a step.
+type Stream struct {
+	Name     string // "op" or "op:name"
+	Decimals []int  // the fields that hold decimals
 }
 
 // A Grouping is a class of the groupings of package topology.

@@ -21,6 +21,8 @@ type Form struct {
 	whole  bool // reading all fields sets all of the value
 	bytes  bool // see IsBytes
 	words  int  // see wordsOf
+
+	decimals []int // see Decimals
 }
 
 // forms holds each form, or its error, that was asked for: a few for each of the program's types.
@@ -53,12 +55,15 @@ func derive(t reflect.Type, d deriver) (*Form, error) {
 		d.above = append(d.above, t)
 		fields, c.whole = d.members(t, pathOf(t))
 	} else {
-		fields, c.single = []member{{name: ValueField, coder: d.derive(t, pathOf(t))}}, true
+		fields, c.single = []member{{name: ValueField, typ: t, coder: d.derive(t, pathOf(t))}}, true
 	}
 	if err := d.failed(t); err != nil {
 		return nil, err
 	}
-	for _, m := range fields {
+	for i, m := range fields {
+		if pointee(m.typ) == decimalType {
+			c.decimals = append(c.decimals, i)
+		}
 		c.names = append(c.names, m.name)
 		c.steps = append(c.steps, step{offset: m.offset, kind: m.kind, name: &m.name, coder: m.coder})
 		c.whole = c.whole && m.whole
@@ -78,6 +83,9 @@ func pathOf(t reflect.Type) string {
 
 // Fields returns the names of the tuple's fields, in their order: those of the type if it is a struct, else ValueField.
 func (c *Form) Fields() []string { return append([]string(nil), c.names...) }
+
+// Decimals returns the indices of the fields that hold decimals. It must not be changed.
+func (c *Form) Decimals() []int { return c.decimals }
 
 // IsBytes reports whether a value is nothing but one []byte in memory, such as a struct of one such field. Its users may then
 // read and write it as one, without the calls that other types take.

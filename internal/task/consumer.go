@@ -37,8 +37,10 @@ type consumer struct {
 	from   uint64
 	undo   undo
 
+	decimals []decimalKey // of all inputs
+
 	keyAt   recovery.Tick // see sampleKey
-	sampled tuple.Cursor  // over the frame of a sampled tuple
+	sampled tuple.Cursor  // over the frame of a sampled tuple, or one whose keys are checked
 
 	// Other goroutines set these.
 	stopping atomic.Bool  // ctx has ended
@@ -167,6 +169,9 @@ func (c *consumer) openFrame() {
 	}
 	if c.now >= c.keyAt {
 		c.sampleKey()
+	}
+	if len(c.decimals) > 0 {
+		c.checkFrameScales()
 	}
 	if c.markSkips(); len(c.poison) > 0 {
 		c.markPoison()

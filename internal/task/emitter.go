@@ -29,6 +29,7 @@ type route struct {
 	steering *lane.Steering // nil: the router picks
 	stateful bool           // the router must remember its state at the beginning of the running call
 	call     uint64         // in which it has done so last
+	decimals []decimalKey
 }
 
 // on returns the emitter of a stream; for an undeclared stream, one that fails with that error.
@@ -78,7 +79,7 @@ func (s *stream) Take(r *tuple.Row) error {
 		k = rt.router.OfHash(hash)
 	} else {
 		var err error
-		if k, err = rt.pick(r); err != nil {
+		if k, err = o.pick(rt, r); err != nil {
 			return o.refuse(err)
 		}
 	}
@@ -116,7 +117,7 @@ func (s *stream) route(r *tuple.Row) error {
 		if size := len(rt.tag) + len(item); size > o.most {
 			return o.refuse(s.tooLarge(size))
 		}
-		k, err := rt.pick(r)
+		k, err := o.pick(rt, r)
 		switch {
 		case err != nil:
 			return o.refuse(err)

@@ -2,6 +2,7 @@ package task
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
@@ -53,11 +54,14 @@ func (l *loop) openEmitters() { l.outputs.lender.Shut = l.outputs.lender.Misuse 
 
 func (l *loop) shutEmitters() { l.outputs.lender.Shut = l.lends || l.misused() }
 
-// misused reports whether the operator has misused a tuple or an emitter. Its output cannot be trusted then.
-func (l *loop) misused() bool { return l.outputs != nil && l.outputs.lender.Misuse != 0 }
+// misused reports whether the operator has misused a tuple, an emitter or a key. Its output cannot be trusted then.
+func (l *loop) misused() bool {
+	return l.outputs != nil && (l.outputs.lender.Misuse != 0 || l.outputs.fault != nil)
+}
 
 func (l *loop) misuse() error {
-	return bolt.Permanent(fmt.Errorf("operator %q: %w", l.cfg.Task.Operator.Name, l.outputs.lender.Misuse.Err()))
+	cause := cmp.Or(l.outputs.fault, l.outputs.lender.Misuse.Err())
+	return bolt.Permanent(fmt.Errorf("operator %q: %w", l.cfg.Task.Operator.Name, cause))
 }
 
 // lent returns the payload of a frame for the operator: a copy, if that may keep bytes of it. The frame is used again.

@@ -32,6 +32,7 @@ type outputs struct {
 
 	sealedMarks uint64 // of all channels
 
+	fault  error // see checkScales
 	lender loan.Lender
 	guard  loan.Guard // of all streams
 
@@ -109,6 +110,7 @@ func newOutputs(cfg *Config, inc msgid.Incarnation, at []recovery.Position) *out
 		for _, edge := range s.Edges {
 			r := topology.NewRouter(edge, t)
 			rt := route{router: r, stateful: r.Stateful(), grouping: edge.Grouping, keys: keyFields(cfg, edge)}
+			rt.decimals = decimalKeys(cfg, edge)
 			for _, ch := range r.Outs() {
 				rt.outs = append(rt.outs, &o.channels[ch.Out])
 				rt.numbers = append(rt.numbers, int32(ch.Out))

@@ -9,13 +9,16 @@ import (
 )
 
 // pick returns the target of a row, or topology.AllTargets.
-func (rt *route) pick(r *tuple.Row) (int, error) {
+func (o *outputs) pick(rt *route, r *tuple.Row) (int, error) {
 	if by := rt.steering; by != nil && by.Key != 0 {
 		return by.Key.Target(len(rt.outs)), nil
 	}
 	if rt.keys != nil {
 		if err := rt.checkKey(r); err != nil {
 			return 0, err
+		}
+		if len(rt.decimals) > 0 {
+			rt.decimals = o.checkScales(rt.decimals, rt.decimals[0].edge, r.From)
 		}
 	}
 	return rt.router.Pick(r)
@@ -65,7 +68,7 @@ func (s *stream) Route() *lane.Route {
 	closed := new(lane.Lane) // stands for each channel whose items go to the sheaf
 	r = &lane.Route{
 		Next: func() int {
-			target, _ := rt.pick(nil) // these groupings do not look at the row
+			target, _ := o.pick(rt, nil) // these groupings do not look at the row
 			return target
 		},
 		Put: func(target int, item []byte) error {

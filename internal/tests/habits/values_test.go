@@ -10,7 +10,9 @@ import (
 
 	"github.com/askback/askback/bolt"
 	"github.com/askback/askback/bolt/bolttest"
+	"github.com/askback/askback/decimal"
 	"github.com/askback/askback/spout"
+	"github.com/askback/askback/stream"
 	"github.com/askback/askback/topology"
 	"github.com/askback/askback/tuple"
 )
@@ -77,6 +79,42 @@ func TestEqualKeysMeetOrAreRefused(t *testing.T) {
 				}
 				return nil
 			})).Parallel(16).GroupBy("in", "key")
+			wantCause(t, run(t, b), test.cause)
+		})
+	}
+}
+
+func TestDecimalKeysOfMixedScalesAreRefused(t *testing.T) {
+	const mixed = "decimals of different scales"
+	decimals := func(texts ...string) (all []decimal.Decimal) {
+		for _, text := range texts {
+			all = append(all, decimal.MustParse(text))
+		}
+		return all
+	}
+	var short, padded []decimal.Decimal
+	for i := range int64(20) {
+		short = append(short, decimal.New(10*i+5, 1))
+		padded = append(padded, short[i].Round(2))
+	}
+	for name, test := range map[string]struct {
+		spout, step []decimal.Decimal
+		cause       string
+	}{
+		"one scale":   {spout: padded, step: padded},
+		"trimmed":     {spout: decimals("10", "-1.5", "NaN", "1.25"), step: short},
+		"in a spout":  {spout: decimals("1.5", "1.50"), cause: mixed},
+		"in a step":   {step: decimals("7.0", "7"), cause: mixed},
+		"two senders": {spout: short, step: padded, cause: mixed},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := topology.New("habit")
+			b.Spout("spout", spout.Slice(test.spout...)).Fields("key")
+			b.Spout("versions", spout.Slice("1.1", "1.10")).Fields("key")
+			stream.From(stream.Of(b), "step", stream.Slice(test.step...))
+			stream.From(stream.Of(b), "texts", stream.Slice("1.1", "1.10"))
+			x := b.Bolt("x", bolt.NewCollector().New).Parallel(4)
+			x.GroupBy("spout", "key").GroupBy("versions", "key").GroupBy("step", "value").GroupBy("texts", "value")
 			wantCause(t, run(t, b), test.cause)
 		})
 	}
