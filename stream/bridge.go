@@ -36,6 +36,7 @@ func Of(b *topology.Builder) *Topology {
 //
 // Each exported field of T takes the stream's field of its name, or of its tag `askback:"name"`. Case, _ and - may
 // differ, so UserID takes user_id. Other fields of the stream are ignored. A T that is no struct takes the only field.
+// A nested struct is matched likewise, but needs only one of its fields.
 // Build rejects a T with a field that the stream lacks. A tuple with a value of another type fails the step that reads
 // it, under that step's error policy.
 //

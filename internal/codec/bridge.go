@@ -18,7 +18,7 @@ import (
 // Spouts and bolts write structs and the like by package msgpack, which has its own tags and methods. Their bytes must
 // stay as they are, since stored keys were grouped by them. So the readers on each side take the bytes of both.
 
-// A sender is who has most likely written the values that are read across the bridge. A bolt may pass on those of a step.
+// A sender is who has most likely written a value that crosses the bridge. A bolt may pass on that of a step.
 type sender uint8
 
 const (

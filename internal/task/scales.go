@@ -54,9 +54,9 @@ func (o *outputs) checkScales(keys []decimalKey, e *topology.Edge, from func(fie
 		}
 		isDecimal := k.note(from(k.field))
 		if k.seen.least < k.seen.padded && o.fault == nil {
-			o.fault = fmt.Errorf("field %s is a key of GroupBy, and holds decimals of different scales, so 1.5 would go "+
-				"to another task than 1.50: give all of them one scale with Round, or call Trim on all",
-				e.Stream.Fields.Names()[k.field])
+			o.fault = fmt.Errorf("field %s is a key of GroupBy, and holds decimals of different scales, "+
+				"so 1.5 would go to another task than 1.50: give all of them one scale with Round, "+
+				"or call Trim on all", e.Stream.Fields.Names()[k.field])
 		}
 		return !isDecimal
 	})
