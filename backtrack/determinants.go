@@ -62,7 +62,7 @@ func kindOf(d recovery.Determinant) entryKind { return requested + entryKind(d) 
 
 var (
 	givenUpKind = kindOf(recovery.DeterminantGivenUp)
-	lastKind    = futureKind
+	lastKind    = preparedKind
 )
 
 // begins reports whether an entry starts a run of the operator; the entries that the run requested follow it.
@@ -92,6 +92,8 @@ func (m *machine) onDeterminant(fresh entry) {
 	value := fresh.value
 	if fresh.kind == futureKind {
 		value = m.judgeTimestamp(fresh)
+	} else if fresh.isPrepared() {
+		value = m.answerPrepare(fresh)
 	} else if m.Pessimism == recovery.Optimistic { // else the effects are recorded, not the determinants
 		if recorded, ok := m.determinants.next(fresh); ok {
 			value = recorded

@@ -21,6 +21,7 @@
 //	determinants.go  the log of what a replay could not repeat
 //	reads.go         the determinants of a spout with partitions
 //	future.go        the timestamps that were ahead of the clock
+//	prepared.go      the time and chance that an operator gets while it is prepared
 //	logahead.go      the output of a spout that cannot read its input again
 //	notes.go         what an operator tells its next incarnation
 //	snapshot.go      when snapshots are taken, and their encoding

@@ -25,6 +25,7 @@ type machine struct {
 	logged       logAhead
 	shown        shown
 	notes        notes
+	prepared     prepared
 
 	served       *input // the operator's last frame came from it
 	debt         debt

@@ -72,6 +72,7 @@ func (m *machine) restoreDeterminants(h *recovery.History) error {
 			}
 		}
 	}
+	m.setPreparedAside()
 	if m.Spout {
 		l.setVerdictsAside()
 	}

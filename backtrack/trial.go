@@ -193,6 +193,7 @@ func (m *machine) onPassed() {
 		return
 	}
 	m.trial, m.debt = trial{}, debt{}
+	m.recordPrepared()
 	m.ackAll()
 	for o := range m.out {
 		out := &m.out[o]

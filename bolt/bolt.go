@@ -72,7 +72,8 @@ type FrameExecutor interface {
 // A bolt that implements io.Closer is closed when its task ends or is killed, whatever happened before: Prepare or Restore
 // may have failed.
 
-// A Preparer receives its context before the first tuple, in every incarnation, before state is restored.
+// A Preparer receives its context before the first tuple, in every incarnation, before state is restored. Now and
+// Rand then return what they returned to the task's first Prepare, also after a deploy.
 type Preparer interface {
 	Prepare(ctx Context) error
 }
@@ -146,7 +147,7 @@ type RenameSafe interface {
 type Context interface {
 	// Task returns the task's identity.
 	Task() Task
-	// Parallel returns how many tasks an operator of the topology has, or 0 if there is none of that name. A bolt needs
+	// Parallel returns how many tasks an operator or a step has, or 0 if there is none of that name. A bolt needs
 	// that of a reader to choose among its tasks, as with tuple.Row's To.
 	Parallel(operator string) int
 	// State holds the task's keyed state; see state.Open.

@@ -20,8 +20,8 @@
 //
 //  1. step the machine from one goroutine, and perform all actions of a step, in order, before the next step
 //     (a delivery excepted: it is performed by the steps that follow it, up to Consumed);
-//  2. begin with Started, and give Ticked whenever a millisecond has passed while it is busy, and at
-//     Status.Wake when it is idle;
+//  2. begin with Started, after the determinants of Prepare, and give Ticked whenever a millisecond has passed
+//     while it is busy, and at Status.Wake when it is idle;
 //  3. after a Deliver, Poll, RunTimer or Finish run the operator at once; report each frame that fills up (Sealed), each
 //     determinant that the operator needs (DeterminantRequested), each end mark (EndOfInput), and last Consumed;
 //     if Status.Patient, it may report Suspended, and give all events but Ready and TimerDue within the run;

@@ -94,6 +94,7 @@ const (
 	DeterminantRead                           // which partition a spout has found, or read how far: see ReadMade
 	DeterminantShown                          // how far readers have seen the state: see Shown. No operator requests it
 	DeterminantFuture                         // whether a timestamp is ahead of the clock: see InFuture
+	DeterminantPrepare                        // ctx.Now or ctx.Rand in Prepare: see package task
 )
 
 // InFuture is the lowest bit of a DeterminantFuture, whose other bits are those of the timestamp. Only a value with

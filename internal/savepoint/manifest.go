@@ -65,6 +65,8 @@ type Step struct {
 	Meaning Meaning `json:"meaning,omitzero"`
 	// Position tells it from a step with which it has exchanged its name.
 	Position Position `json:"position,omitzero"`
+	// Prepared has the time and chance that Prepare has got in each of its tasks, by index; see package task.
+	Prepared map[int][]byte `json:"prepared,omitempty"`
 
 	// Entries and Bytes count what its tasks have written, revisions too.
 	Entries int64 `json:"entries,omitempty"`
@@ -147,12 +149,13 @@ func (m *Manifest) Add(other *Manifest) {
 		i, known := m.find(s.Name)
 		if !known {
 			s.Stuck = upgrade.Stuck(s.Stuck)
-			s.Tables = slices.Clone(s.Tables)
+			s.Tables, s.Prepared = slices.Clone(s.Tables), maps.Clone(s.Prepared)
 			m.Steps = slices.Insert(m.Steps, i, s)
 			continue
 		}
 		own := &m.Steps[i]
 		own.Meaning.add(&s.Meaning)
+		own.addPrepared(s.Prepared)
 		own.Entries, own.Bytes = own.Entries+s.Entries, own.Bytes+s.Bytes
 		own.Dead, own.Dropped, own.Finished = own.Dead+s.Dead, own.Dropped+s.Dropped, own.Finished || s.Finished
 		own.TimeEnded, own.Staged = own.TimeEnded || s.TimeEnded, own.Staged || s.Staged
@@ -169,6 +172,13 @@ func (m *Manifest) Add(other *Manifest) {
 			}
 		}
 	}
+}
+
+func (s *Step) addPrepared(more map[int][]byte) {
+	if len(more) > 0 && s.Prepared == nil {
+		s.Prepared = map[int][]byte{}
+	}
+	maps.Copy(s.Prepared, more)
 }
 
 func (m *Manifest) addAdditions(more map[string][]string) {

@@ -45,8 +45,10 @@ func (x *taskContext) Parallel(operator string) int { return tasksOf(x.cfg.Plan,
 
 // tasksOf is bolt.Context's Parallel.
 func tasksOf(plan *topology.Plan, operator string) int {
-	if o := plan.Operator(operator); o != nil {
-		return o.Parallel
+	for _, o := range plan.Operators {
+		if o.Name == operator || slices.Contains(o.Steps, operator) {
+			return o.Parallel
+		}
 	}
 	return 0
 }
@@ -67,10 +69,18 @@ func (x *taskContext) State() *state.Store { return x.snapshots.store }
 
 func (x *taskContext) Now() time.Time {
 	fresh := uint64(x.cfg.Now().UnixNano())
+	if x.preparation.running {
+		return time.Unix(0, int64(x.preparedTime(fresh)))
+	}
 	return time.Unix(0, int64(x.recorded(recovery.DeterminantTime, fresh)))
 }
 
-func (x *taskContext) Rand() uint64 { return x.recorded(recovery.DeterminantRand, x.cfg.Rand()) }
+func (x *taskContext) Rand() uint64 {
+	if x.preparation.running {
+		return x.preparedRand()
+	}
+	return x.recorded(recovery.DeterminantRand, x.cfg.Rand())
+}
 
 func (x *taskContext) Deploy() (deploy uint64) {
 	if x.cfg.Deploy != nil {

@@ -26,8 +26,8 @@ func (d *determinants) again() { d.next = 0 }
 // done drops them: the call has succeeded, or its tuple is given up.
 func (d *determinants) done() { d.drawn, d.next = d.drawn[:0], 0 }
 
-// recorded returns a determinant that the operator asks for. Those of an operator that is being prepared, and of a
-// spout, are not recorded.
+// recorded returns a determinant that the operator asks for. Those of a spout, and those between two runs, are
+// not recorded. For Prepare see prepared.go.
 func (l *loop) recorded(kind recovery.Determinant, fresh uint64) uint64 {
 	if l.work.Kind == 0 || l.work.Kind == recovery.Poll {
 		return fresh

@@ -56,6 +56,9 @@ func (d *savepoints) describe(id string) (*savepoint.Manifest, error) {
 	if len(steps) > 0 { // an error policy is that of the first step
 		steps[0].Dead, steps[0].Dropped = d.lost.Dead, d.lost.Dropped
 	}
+	if id != "" {
+		d.describePreparation(steps)
+	}
 	m := new(savepoint.Manifest)
 	if d.remains != nil {
 		m.Add(&d.remains.manifest)

@@ -103,8 +103,9 @@ func (s *stepFields) restore(data []byte) error {
 }
 
 // appendFields appends the changed fields of all steps to a snapshot, as one text: each step's name, and its fields.
+// The time and chance of Prepare come first.
 func (l *loop) appendFields(b []byte) ([]byte, error) {
-	var all []byte
+	all := l.preparation.text()
 	for _, s := range l.fields.steps {
 		data, err := s.Save()
 		if err != nil {
@@ -134,6 +135,7 @@ func (l *loop) restoreFields(text []byte) error {
 	if !l.savesFields() {
 		return nil
 	}
+	_, text = cutPrepared(text)
 	for r := (stored.Reader{B: text}); len(r.B) > 0; {
 		name, data := string(r.Text()), r.Text()
 		if r.Bad {

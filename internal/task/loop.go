@@ -46,6 +46,7 @@ type loop struct {
 	rest         func()          // may suspend it between two calls; may be nil
 	suspend      func()          // does so in any case; nil like rest
 	determinants determinants
+	preparation  preparation
 	outputs      *outputs
 	tracker      *tracking.Tracker // nil unless the strategy follows tuples
 	fields       plainFields

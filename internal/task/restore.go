@@ -77,7 +77,7 @@ func (c *Core) restore(h *checkpoint.History) error {
 	c.outputs.settle = c.settle
 	c.snapshots.beginKeyed(h)
 	ctx := &taskContext{loop: &c.loop, run: h.Run, snapshots: &c.snapshots, sink: &c.sink, clock: &c.clock, here: c.consumer.checkHere, remote: remote{&c.consumer}}
-	if err := c.makeOperator(ctx); err != nil {
+	if err := c.makeOperator(ctx, own); err != nil {
 		return err
 	}
 	c.savepoints.prepared = ctx
@@ -179,7 +179,7 @@ func (c *Core) machineConfig(inc msgid.Incarnation) recovery.Config {
 }
 
 // makeOperator makes the bolt or the spout, and has it prepare itself.
-func (c *Core) makeOperator(ctx *taskContext) error {
+func (c *Core) makeOperator(ctx *taskContext, own []byte) error {
 	op := c.cfg.Task.Operator
 	if c.op = newOperator(op); c.op.made == nil {
 		return fmt.Errorf("the factory of operator %q returned nil", op.Name)
@@ -199,7 +199,7 @@ func (c *Core) makeOperator(ctx *taskContext) error {
 	}
 	c.aimAtReaders(ctx)
 	c.findShared()
-	if err := c.prepareOperator(ctx); err != nil {
+	if err := c.prepare(ctx, own); err != nil {
 		return err
 	}
 	c.recordFields(ctx.Muted())
