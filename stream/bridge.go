@@ -42,8 +42,8 @@ func Of(b *topology.Builder) *Topology {
 //
 // That step has as many tasks as the operator, unless it declares Parallel, and gets the tuples of each task in their
 // order. Watermarks pass through bolts: if AssignTime comes before all inputs of the bolt, TimeBy is enough for a
-// window or a join. Otherwise call AssignTime on the result. Each task of the operator then has its own event time,
-// and one that emits nothing holds the windows back.
+// window or a join. Otherwise, or if the bolt holds tuples until a tick, call AssignTime on the result. Each task of
+// the operator then has its own event time, and one that emits nothing holds the windows back.
 //
 // A spout counts as endless only if its source says so by a method Endless() bool; see Source.
 func Read[T any](t *Topology, from string) Stream[T] {

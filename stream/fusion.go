@@ -37,6 +37,7 @@ type chain struct {
 	nodes    []*node // in the order of declaration: each after those it reads
 	parallel int
 	tick     time.Duration
+	holders  map[*node]string // see compiler.holders
 	inputs   []*channelIn
 	streams  []*channelOut
 	calls    map[*output][]portOf // the ports that a step's output reaches by a call

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/bridge"
 	"github.com/askback/askback/internal/operator"
 	"github.com/askback/askback/internal/stored/meaning"
 )
@@ -101,7 +102,46 @@ var errLateResult = errors.New("a result of an earlier step came late, and the s
 // (see onTime) fails if one comes after all, as a deploy can bring about.
 func (x site) pushLate(o *output) func(operator.Ref) {
 	if x.node.dropsLate || x.IsRead(slices.Index(x.node.outputs, o)) {
-		return x.push(o).At
+		return x.explainLate(x.push(o).At)
 	}
 	return func(operator.Ref) { x.Fail(bolt.Permanent(x.Named(errLateResult))) }
+}
+
+// holders returns, for the steps of an operator that may get late values, the name of a ticked bolt or Process behind
+// their AssignTime. Watermarks pass it at once, and overtake what it holds until its tick. They cannot wait for the
+// tick, since that would delay the results behind each ticked step that holds nothing.
+func (c *compiler) holders(o *chain) map[*node]string {
+	holds := func(n *node) bool {
+		ticked := func(op bridge.Operator) bool { return op.Name == n.name && op.Ticks }
+		onTick := n.state.Kind == meaning.Process && n.tick > 0 && n.anyKey
+		return (onTick || slices.ContainsFunc(c.request.Operators, ticked)) && n.hasEventTime()
+	}
+	holders := map[*node]string{}
+	for _, n := range o.nodes {
+		if len(n.late) == 0 {
+			continue
+		}
+		before := upstream(n.ports, func(n *node) bool { return n.assigns })
+		if i := slices.IndexFunc(before, holds); i >= 0 {
+			holders[n] = before[i].name
+		}
+	}
+	return holders
+}
+
+// explainLate has the first late value name a cause that the counts of AssignTime do not show.
+func (x site) explainLate(push func(operator.Ref)) func(operator.Ref) {
+	holder := x.chain.holders[x.node]
+	if holder == "" {
+		return push
+	}
+	warned := false
+	return func(v operator.Ref) {
+		if !warned {
+			warned = true
+			x.WarnOnce(fmt.Sprintf("values come late. If %q holds values until its tick, watermarks overtake them: "+
+				"call AssignTime on its output", holder))
+		}
+		push(v)
+	}
 }

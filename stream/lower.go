@@ -18,6 +18,7 @@ func (c *compiler) lower(o *chain) *operator.Operator {
 	if o.nodes[0].closeIdle {
 		op.Trust = trustOf(o.nodes[0])
 	}
+	o.holders = c.holders(o)
 	for _, n := range o.nodes {
 		op.Steps = append(op.Steps, c.lowerStep(o, n))
 	}
@@ -120,7 +121,7 @@ func stateless(port operator.Push) *operator.Part {
 // meaning describes the operator for the plan's version.
 func (o *chain) meaning() *meaning.Operator {
 	m := &meaning.Operator{Identifies: writesAs[Identifier](o.nodes[0]), Warnings: o.warnings, Refusals: o.refusals}
-	m.Display, m.Releases = o.display(), o.releases
+	m.Names, m.Display, m.Releases = namesOf(o.nodes), o.display(), o.releases
 	m.Assigns, m.NeedsOrderOf, m.Orders = o.assigns(), o.needsOrderOf, o.orders
 	m.Watches = o.nodes[0].table != nil && o.nodes[0].table.Watches > 0
 	for _, n := range o.nodes {

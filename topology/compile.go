@@ -173,6 +173,7 @@ func (c *compiler) compose(at Error, made any) {
 	o := c.plan.Operators[len(c.plan.Operators)-1]
 	if typed, ok := made.(meaning.Describer); ok {
 		o.typed = typed.Meaning()
+		o.Steps = o.typed.Names
 	}
 	of, ok := made.(bolt.Composition)
 	if !ok {
@@ -186,6 +187,7 @@ func (c *compiler) compose(at Error, made any) {
 		c.fail(at, "%v", err)
 	}
 	steps := of.Steps()
+	o.Steps = slices.Concat(o.Steps, steps)
 	c.fused = append(c.fused, fused{o, steps})
 	if o.Spout != nil {
 		steps = append([]string{o.Name}, steps...)

@@ -21,6 +21,7 @@ type Operator struct {
 	Spout    spout.Source     // makes the spout of each task
 	Bolt     func() bolt.Bolt // makes the bolt of each task, anew in each incarnation
 	Sample   bolt.Bolt        // made and closed by Build. What a task's bolt shares with it is not saved
+	Steps    []string         // the names of the bolts or typed steps that are fused in it
 
 	Streams []*Stream // its output, in the order declared
 	Inputs  []*Edge   // its input, in the order declared

@@ -62,7 +62,7 @@ func (b *Builder) described(tasks map[string]int) (all []bridge.Operator) {
 	for _, n := range b.nodes {
 		o := bridge.Operator{
 			Name: n.op.Name, IsSpout: n.isSpout, Source: n.op.Spout, Tasks: n.op.Parallel, IdleAfter: n.op.IdleAfter,
-			Streams: map[string][]string{},
+			Ticks: n.op.Tick > 0, Streams: map[string][]string{},
 		}
 		if other, ok := tasks[o.Name]; ok {
 			o.Tasks = other

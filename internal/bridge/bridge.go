@@ -34,6 +34,7 @@ type Operator struct {
 	IsSpout   bool
 	Source    any // the spout.Source of a spout, for its optional interfaces
 	Tasks     int
+	Ticks     bool
 	IdleAfter time.Duration
 	Streams   map[string][]string // the fields of each; "" is the default stream
 	Inputs    []Input

@@ -17,6 +17,7 @@ type Operator struct {
 	Identifies bool     // it is a sink that stores message ids outside, and these name its streams
 
 	// The rest is not in the version.
+	Names    []string // of all its steps
 	Warnings []string
 	Refusals []error
 	Inputs   []Input
