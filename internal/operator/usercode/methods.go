@@ -47,7 +47,10 @@ var (
 		name: "bolt",
 		methods: append(slices.Clip(ofSinks),
 			reflect.TypeFor[bolt.WatermarkHandler](), reflect.TypeFor[bolt.IdleHandler]()),
-		foreign: []foreign{{name: "Open", instead: "Prepare"}, {name: "Cleanup", instead: "Close"}},
+		foreign: []foreign{
+			{name: "Open", instead: "Prepare"},
+			{name: "Cleanup", instead: "Close"}, {name: "CleanUp", instead: "Close"},
+		},
 	}
 	writers = role{
 		name:    "writer",
@@ -63,7 +66,8 @@ var (
 			reflect.TypeFor[spout.Pacer](), reflect.TypeFor[io.Closer](),
 		},
 		foreign: []foreign{
-			{name: "Prepare", instead: "Open"}, {name: "Cleanup", instead: "Close"},
+			{name: "Prepare", instead: "Open"},
+			{name: "Cleanup", instead: "Close"}, {name: "CleanUp", instead: "Close"},
 			{name: "Activate", instead: "Open"}, {name: "Deactivate", instead: "Close"},
 			{name: "Snapshot", remedy: "keep the state in Position and Seek"},
 			{name: "Restore", remedy: "keep the state in Position and Seek"},
@@ -80,6 +84,7 @@ func BoltMethods(b any, ticks, idles bool) error {
 	}
 	_, both := b.(positioned)
 	errs := append(bolts.check(b, both), incomplete(b))
+	errs = append(errs, bolts.hidden(b, reflect.TypeFor[bolt.Bolt]())...)
 	if _, has := b.(bolt.Ticker); has && !ticks {
 		errs = append(errs, never(b, "Tick", "its operator has no interval: declare one with Tick(interval)"))
 	}
@@ -111,7 +116,9 @@ func SourceMethods(part any) error {
 	case !OfUser(part):
 	case isSpout:
 		_, writes := reflect.TypeOf(part).MethodByName("Write")
-		return errors.Join(spouts.check(part, isBolt || writes)...)
+		errs := spouts.check(part, isBolt || writes)
+		errs = append(errs, spouts.hidden(part, reflect.TypeFor[spout.Spout]())...)
+		return errors.Join(errs...)
 	case isBolt:
 		return BoltMethods(part, false, false)
 	}
@@ -129,6 +136,10 @@ func (r role) check(v any, otherRole bool) (errs []error) {
 		has, ok := signature(t, want.Name)
 		_, byValue := t.MethodByName(want.Name)
 		switch {
+		case !ok && !otherRole:
+			if name := r.misnamed(t, want); name != "" {
+				errs = append(errs, never(v, name, "its name is wrong: declare it as "+declaration(want)))
+			}
 		case !ok, has == want.Type && byValue:
 		case has == want.Type:
 			errs = append(errs, never(v, want.Name, "it has a pointer receiver and the factory returns a value: "+

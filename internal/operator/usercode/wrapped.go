@@ -1,6 +1,7 @@
 package usercode
 
 import (
+	"iter"
 	"reflect"
 
 	"github.com/askback/askback/bolt"
@@ -16,21 +17,35 @@ func wrapped(b any, depth int) (all []bolt.Bolt) {
 	if depth == 0 || !OfUser(b) {
 		return nil
 	}
-	v := reflect.Indirect(reflect.ValueOf(b))
-	if v.Kind() != reflect.Struct {
-		return nil
-	}
-	own := reflect.New(v.Type()).Elem() // only a field with an address can be read although it is not exported
-	own.Set(v)
-	for _, field := range own.Fields() {
-		if field.Kind() != reflect.Interface {
-			continue
-		}
-		held := reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem().Interface()
+	for _, held := range interfaceFields(b) {
 		if inner, ok := held.(bolt.Bolt); ok {
 			all = append(all, inner)
 			all = append(all, wrapped(inner, depth-1)...)
 		}
 	}
 	return all
+}
+
+// interfaceFields yields the fields of a struct that are interfaces, exported or not, and their values.
+func interfaceFields(of any) iter.Seq2[reflect.StructField, any] {
+	return func(yield func(reflect.StructField, any) bool) {
+		v := reflect.Indirect(reflect.ValueOf(of))
+		if v.Kind() != reflect.Struct {
+			return
+		}
+		if !v.CanAddr() { // only a field with an address can be read although it is not exported
+			own := reflect.New(v.Type()).Elem()
+			own.Set(v)
+			v = own
+		}
+		for f, field := range v.Fields() {
+			if field.Kind() != reflect.Interface {
+				continue
+			}
+			held := reflect.NewAt(f.Type, field.Addr().UnsafePointer()).Elem().Interface()
+			if !yield(f, held) {
+				return
+			}
+		}
+	}
 }

@@ -24,6 +24,12 @@ type (
 	onlyCommit     struct{ passing }
 	openedBolt     struct{ passing }
 	cleanedUp      struct{ passing }
+	onTick         struct{ passing }
+	misspelt       struct{ passing }
+	initialized    struct{ passing }
+	flushing       struct{ passing }
+	decorator      struct{ bolt.Bolt }
+	forwarder      struct{ bolt.Bolt }
 	helped         struct {
 		passing
 		*io.PipeReader
@@ -41,13 +47,23 @@ func (onlySnapshot) Snapshot() ([]byte, error)                          { return
 func (onlyCommit) Commit() error                                        { return nil }
 func (openedBolt) Open(bolt.Context) error                              { return nil }
 func (cleanedUp) Cleanup()                                              {}
+func (onTick) OnTick(context.Context, time.Time, bolt.Emitter) error    { return nil }
+func (misspelt) Finnish(context.Context, bolt.Emitter) error            { return nil }
+func (initialized) Init(bolt.Context) error                             { return nil }
+func (flushing) Finish(context.Context, bolt.Emitter) error             { return nil }
 
-func (helped) Close() error               { return nil }
-func (helped) Cleanup()                   {}
-func (helped) Commit(*sql.Tx) error       { return nil }
-func (helped) Finish(word string) string  { return word }
-func (helped) Open(string) error          { return nil }
-func (helped) Snapshot() map[string]int64 { return nil }
+func (f forwarder) Finish(ctx context.Context, out bolt.Emitter) error {
+	return f.Bolt.(bolt.Finisher).Finish(ctx, out)
+}
+
+func (helped) Flush(context.Context, bolt.Emitter) error { return nil }
+func (helped) Init(context.Context) error                { return nil }
+func (helped) Close() error                              { return nil }
+func (helped) Cleanup()                                  {}
+func (helped) Commit(*sql.Tx) error                      { return nil }
+func (helped) Finish(word string) string                 { return word }
+func (helped) Open(string) error                         { return nil }
+func (helped) Snapshot() map[string]int64                { return nil }
 
 func TestMethodOfABoltThatIsNeverCalledIsRefused(t *testing.T) {
 	for cause, x := range map[string]bolt.Bolt{
@@ -62,7 +78,11 @@ func TestMethodOfABoltThatIsNeverCalledIsRefused(t *testing.T) {
 		"it has no Snapshot and Restore":                            onlyCommit{},
 		"declare it as Prepare(bolt.Context) error":                 openedBolt{},
 		"Cleanup that is never called":                              cleanedUp{},
-		"":                                                          helped{},
+		"OnTick that is never called":                               onTick{},
+		"Finnish that is never called":                              misspelt{},
+		"Init that is never called":                                 initialized{},
+		"give habits_test.decorator a method Finish(":               decorator{decorator{flushing{}}},
+		"": helped{},
 	} {
 		factory := func() bolt.Bolt { return x }
 		b, _, _ := through(3, factory)
@@ -70,6 +90,13 @@ func TestMethodOfABoltThatIsNeverCalledIsRefused(t *testing.T) {
 		b, _, _ = through(3, bolt.Chain("first", newPassing).Fields("n").Then("second", factory).New)
 		wantCause(t, run(t, b), cause)
 	}
+}
+
+func TestDecoratorThatHidesNothingRuns(t *testing.T) {
+	chain := bolt.Chain("first", newPassing).Fields("n").Then("second", newPassing)
+	b, _, _ := through(3, func() bolt.Bolt { return decorator{chain.New()} })
+	b.Bolt("forwards", func() bolt.Bolt { return forwarder{flushing{}} }).Shuffle("in").Fields("n")
+	wantCause(t, run(t, b), "")
 }
 
 type ended[Out any] struct{ place }
