@@ -29,7 +29,8 @@ var (
 	ErrInUse = errors.New("askback: the directory is in use")
 	// ErrNondeterministic occurs when an operator, consuming the same input again, did something else than before.
 	// Take time and chance from bolt.Context, or declare the operator Nondeterministic (in package stream:
-	// Stream.Nondeterministic, or Lookup). A restart does not cure it.
+	// Stream.Nondeterministic, or Lookup). A spout keeps all its state in its position, or declares LogAhead.
+	// A restart does not cure it.
 	// It also occurs when a changed program goes on from a log that was not drained; the earlier program can drain it.
 	ErrNondeterministic = errors.New("askback: an operator is not deterministic")
 	// ErrLogDamaged occurs when the log has lost what its tasks had acknowledged, or cannot be read. Restore it from a

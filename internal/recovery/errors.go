@@ -14,14 +14,18 @@ type DivergedError struct {
 	ID        msgid.ID // the first tuple after the common history, as far as the target can determine
 	Want, Got uint32   // running checksums before it: the target's and the source's
 	Steps     string   // of a fused operator, in words; filled in by the task, which knows the plan
+	Spout     bool     // the operator is a spout; filled in likewise
 }
 
 func (e *DivergedError) Error() string {
 	op := e.ID.Channel.Source.Operator
+	remedy := "keep its state in a state.Map or a snapshot, take time and chance from the context, or " + declareIt
+	if e.Spout {
+		remedy = spoutRemedy(e.Steps)
+	}
 	return fmt.Sprintf("operator %q is not deterministic%s: "+
-		"the tuples that %v sent before %v have checksum %08x, its target consumed %08x; "+
-		"keep its state in a state.Map or a snapshot, take time and chance from the context, or %s; %s",
-		op, among(e.Steps), e.ID.Channel.Source, e.ID, e.Got, e.Want, declareIt, sameZone)
+		"the tuples that %v sent before %v have checksum %08x, its target consumed %08x; %s; %s",
+		op, among(e.Steps), e.ID.Channel.Source, e.ID, e.Got, e.Want, remedy, sameZone)
 }
 
 // FailureCause implements failure.Causer.
@@ -34,20 +38,35 @@ type ReplayError struct {
 	// Source is the operator that is at fault if that is not the task's own: it did not emit the recorded input again.
 	Source string
 	Steps  string // see DivergedError
+	Spout  bool   // likewise
 }
 
 // Operator returns the operator that is at fault.
 func (e *ReplayError) Operator() string { return cmp.Or(e.Source, e.Alias.Operator) }
 
 func (e *ReplayError) Error() string {
-	return fmt.Sprintf("operator %q is not deterministic%s: while %v repeated its recorded order, %s; repair it, or %s",
-		e.Operator(), among(e.Steps), e.Alias, e.What, declareIt)
+	remedy := "repair it, or " + declareIt
+	if e.Spout {
+		remedy = spoutRemedy(e.Steps)
+	}
+	return fmt.Sprintf("operator %q is not deterministic%s: while %v repeated its recorded order, %s; %s",
+		e.Operator(), among(e.Steps), e.Alias, e.What, remedy)
 }
 
 // FailureCause implements failure.Causer.
 func (e *ReplayError) FailureCause() failure.Cause { return failure.ProgramDiffers }
 
 const declareIt = "declare the operator Nondeterministic (in package stream: call Nondeterministic on the step's stream, or ask the outside with Lookup)"
+
+// spoutRemedy is for a spout, which cannot be declared Nondeterministic. A step that is fused with it can.
+func spoutRemedy(steps string) string {
+	const remedy = "a spout or source must emit the same again: keep all its state in Position and Seek, " +
+		"since its fields are not saved, or declare LogAhead(true) on it if its input cannot be read again"
+	if steps == "" {
+		return remedy
+	}
+	return remedy + "; if a later step is at fault, repair that, or " + declareIt
+}
 
 // sameZone is for times in time.Local, which travel with the offset that they have on the host.
 const sameZone = "if it emits local times, as time.Unix makes them, run it under the TZ that it had before"

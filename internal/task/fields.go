@@ -105,7 +105,7 @@ func (s *stepFields) restore(data []byte) error {
 // appendFields appends the changed fields of all steps to a snapshot, as one text: each step's name, and its fields.
 // The time and chance of Prepare come first.
 func (l *loop) appendFields(b []byte) ([]byte, error) {
-	all := l.preparation.text()
+	all := l.opening.append(l.preparation.text())
 	for _, s := range l.fields.steps {
 		data, err := s.Save()
 		if err != nil {
@@ -140,6 +140,10 @@ func (l *loop) restoreFields(text []byte) error {
 		name, data := string(r.Text()), r.Text()
 		if r.Bad {
 			return fmt.Errorf("%w: its plain fields are cut short", ErrSnapshot)
+		}
+		if name == openingName {
+			l.opening.earlier = slices.Clone(data)
+			continue
 		}
 		var err error
 		if i := slices.IndexFunc(l.fields.steps, func(s *stepFields) bool { return s.name == name }); i >= 0 {

@@ -50,6 +50,7 @@ type loop struct {
 	outputs      *outputs
 	tracker      *tracking.Tracker // nil unless the strategy follows tuples
 	fields       plainFields
+	opening      opening
 	maps         *keyed.Store // of the operator
 	loans        *keyed.Loans // of these
 	load         Load
@@ -172,22 +173,21 @@ func (l *loop) complete(err error) {
 	case errors.As(err, &back):
 		back.Culprit = l.culprit(back.Channel)
 	case errors.As(err, &diverged):
-		diverged.Steps = stepsOf(l.cfg.Plan.Operator(diverged.ID.Channel.Source.Operator))
+		diverged.Steps, diverged.Spout = makeupOf(l.cfg.Plan.Operator(diverged.ID.Channel.Source.Operator))
 	case errors.As(err, &replay):
-		replay.Steps = stepsOf(l.cfg.Plan.Operator(replay.Operator()))
+		replay.Steps, replay.Spout = makeupOf(l.cfg.Plan.Operator(replay.Operator()))
 	}
 }
 
-// stepsOf returns the steps of an operator that has several, as its note lists them.
-func stepsOf(o *topology.Operator) string {
+// makeupOf returns the steps of an operator that has several, as its note lists them, and whether it is a spout.
+func makeupOf(o *topology.Operator) (steps string, isSpout bool) {
 	if o == nil {
-		return ""
+		return "", false
 	}
-	steps, fused := strings.CutPrefix(o.Note, "fused: ")
-	if !fused {
-		return ""
+	if list, fused := strings.CutPrefix(o.Note, "fused: "); fused {
+		steps = list
 	}
-	return steps
+	return steps, o.Spout != nil
 }
 
 // signal sends a signal to the other end of its channel.

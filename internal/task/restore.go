@@ -46,6 +46,7 @@ func NewCore(ctx context.Context, cfg Config, history *checkpoint.History, env E
 	c.consumer.inheritPoison()
 	c.consumer.planUndo()
 	c.source.watchSpout()
+	c.watchOpening()
 	c.startFlow()
 	c.startPortions()
 	restored = true

@@ -1,6 +1,7 @@
 package task
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -126,6 +127,9 @@ func (d *source) poll() bool {
 		d.nexts++
 		err := d.op.spout.Next(d.nextCtx, d.outputs.main)
 		d.nexts++
+		if d.opening.calls > 0 {
+			err = cmp.Or(d.checkOpening(), err)
+		}
 		switch {
 		case err == nil:
 			err = d.outputs.err
