@@ -4,14 +4,19 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+
+	"github.com/askback/askback/internal/bridge"
 )
 
 // dispensable are the methods that a decorator may hide. The task saves the plain fields of the inner bolt without
 // them, and the others only inform a spout.
 var dispensable = []string{"Snapshot", "Restore", "Ack", "Fail", "Hurry"}
 
-// hidden returns an error for each optional method that v lacks although it holds user code with that method, in a
-// field whose type is the interface of the role. A type that does not embed the field, and has optional methods itself,
+// vital are the methods without which the bolt of a connector does not write all its output.
+var vital = []string{"Prepare", "Finish", "Commit"}
+
+// hidden returns an error for each optional method that v lacks although it holds a value that needs it, in a field
+// whose type is the interface of the role. A type that does not embed the field, and has optional methods itself,
 // is no mere decorator: it may call any method of the inner value from them.
 func (r role) hidden(v any, held reflect.Type) (errs []error) {
 	has := func(m reflect.Method) bool {
@@ -38,14 +43,18 @@ func (r role) hidden(v any, held reflect.Type) (errs []error) {
 	return errs
 }
 
-// ownerOf returns the user code that has a method: v, a step of it, or what these decorate. It is nil if none has.
+// ownerOf returns what needs a method: v, a step of it, or what these decorate. It is nil if none does.
 func ownerOf(want reflect.Method, v any, held reflect.Type, depth int) any {
 	for _, p := range Parts("", v) {
-		if depth == 0 || !OfUser(p.Value) || !reflect.TypeOf(p.Value).Implements(held) {
+		t := reflect.TypeOf(p.Value)
+		has, _ := signature(t, want.Name)
+		if _, writes := p.Value.(bridge.Adapter); writes && has == want.Type && slices.Contains(vital, want.Name) {
+			return p.Value
+		}
+		if depth == 0 || !OfUser(p.Value) || !t.Implements(held) {
 			continue
 		}
-		t := reflect.TypeOf(p.Value)
-		if has, _ := signature(t, want.Name); has == want.Type && !imported(pointee(t), want.Name) {
+		if has == want.Type && !imported(pointee(t), want.Name) {
 			return p.Value
 		}
 		for field, inner := range interfaceFields(p.Value) {

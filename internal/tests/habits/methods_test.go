@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/connect/files"
 	"github.com/askback/askback/spout"
 	"github.com/askback/askback/stream"
 )
@@ -82,6 +83,7 @@ func TestMethodOfABoltThatIsNeverCalledIsRefused(t *testing.T) {
 		"Finnish that is never called":                              misspelt{},
 		"Init that is never called":                                 initialized{},
 		"give habits_test.decorator a method Finish(":               decorator{decorator{flushing{}}},
+		"give habits_test.decorator a method Commit(":               decorator{files.Bolt(t.TempDir())()},
 		"": helped{},
 	} {
 		factory := func() bolt.Bolt { return x }
