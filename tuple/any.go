@@ -132,8 +132,8 @@ func (t Tuple) Any(i int) any {
 }
 
 // Decode decodes a field into what ptr points to: a struct, a map, a slice and so on. It reads a value of a spout or a
-// bolt as github.com/vmihailenco/msgpack does, and one of a typed step as another step would. Its error also stays
-// with the tuple.
+// bolt as github.com/vmihailenco/msgpack does. In a task it reads one of a typed step as another step would. Its error
+// also stays with the tuple.
 func (t Tuple) Decode(i int, ptr any) (err error) {
 	v := t.Raw(i)
 	if v == nil {
@@ -149,8 +149,11 @@ func (t Tuple) Decode(i int, ptr any) (err error) {
 			t.c.note(err)
 		}
 	}()
-	typed := wire.TypedReaderOf(ptr)
-	if typed == nil || t.c.loans.lenient {
+	var typed loan.TypedReader
+	if l := t.c.loans.lender; l != nil && l.Typed != nil {
+		typed = l.Typed(ptr)
+	}
+	if typed == nil {
 		return unpack(v, ptr, false)
 	}
 	if t.c.step() != "" {

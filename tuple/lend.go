@@ -9,7 +9,6 @@ import (
 // loans are the tuples that a cursor has lent. They outlive a Reset.
 type loans struct {
 	lender   *loan.Lender // nil: the cursor lends plain views
-	lenient  bool         // the task replays the log of a release whose Decode knew package msgpack alone
 	returned uint64       // how many have ended
 	spare    []byte       // room for the copies of rows
 }
@@ -17,12 +16,7 @@ type loans struct {
 // Watch has the task of a sink fail if a tuple of Lend is read after Return. It is for the runtime, and does nothing
 // for other sinks.
 func (c *Cursor) Watch(s Sink) {
-	g := loan.Of(s)
-	if g == nil {
-		return
-	}
-	c.loans.lenient = g.Lender.Lenient
-	if !g.Lender.Lenient {
+	if g := loan.Of(s); g != nil && !g.Lender.Lenient {
 		c.loans.lender = g.Lender
 	}
 }

@@ -1,7 +1,9 @@
 package bridge
 
 import (
+	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/codec/lane"
+	"github.com/askback/askback/internal/codec/loan"
 	"github.com/askback/askback/msgid"
 	"github.com/askback/askback/tuple"
 )
@@ -30,6 +32,7 @@ func (newKey NewKey) Hasher(ch msgid.Channel, fields *tuple.Fields) func(encoded
 		cursor    tuple.Cursor
 		text      []byte
 	)
+	cursor.Watch(decoding{})
 	return func(encoded []byte) (key lane.Key) {
 		defer func() { _ = recover() }()
 		cursor.Reset(encoded, tuple.Origin{Channel: &ch, First: 1, Fields: fields})
@@ -42,4 +45,12 @@ func (newKey NewKey) Hasher(ch msgid.Channel, fields *tuple.Fields) func(encoded
 		}
 		return lane.KeyOf(tuple.Hash(text))
 	}
+}
+
+// decoding stands for the sink's task, so that Decode reads the values of typed steps for a key as it does there.
+type decoding struct{ tuple.Sink }
+
+// Guard implements loan.Guarded.
+func (decoding) Guard() *loan.Guard {
+	return &loan.Guard{Lender: &loan.Lender{Typed: codec.FieldReaderOf}}
 }

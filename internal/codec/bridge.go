@@ -11,6 +11,7 @@ import (
 
 	"github.com/vmihailenco/msgpack/v5"
 
+	"github.com/askback/askback/internal/codec/loan"
 	"github.com/askback/askback/internal/codec/wire"
 	"github.com/askback/askback/tuple"
 )
@@ -194,9 +195,8 @@ type fieldReader struct {
 	renamed [][]byte // see deriver
 }
 
-func init() { wire.TypedReaderOf = fieldReaderOf }
-
-func fieldReaderOf(ptr any) wire.TypedReader {
+// FieldReaderOf returns the reader for what ptr points to; nil if typed steps cannot carry that.
+func FieldReaderOf(ptr any) loan.TypedReader {
 	p := reflect.ValueOf(ptr)
 	if p.Kind() != reflect.Pointer || p.IsNil() {
 		return nil
@@ -205,7 +205,7 @@ func fieldReaderOf(ptr any) wire.TypedReader {
 	return r
 }
 
-func deriveFieldReader(t reflect.Type, d deriver) (wire.TypedReader, error) {
+func deriveFieldReader(t reflect.Type, d deriver) (loan.TypedReader, error) {
 	c := d.derive(t, pathOf(t))
 	if len(d.problems) > 0 || slices.Contains(Reachable(t), reflect.TypeFor[msgpack.RawMessage]()) {
 		return nil, nil
@@ -213,7 +213,7 @@ func deriveFieldReader(t reflect.Type, d deriver) (wire.TypedReader, error) {
 	return &fieldReader{c, d.renamed}, nil
 }
 
-// Read implements wire.TypedReader.
+// Read implements loan.TypedReader.
 func (r *fieldReader) Read(v []byte, ptr any) error {
 	to := reflect.ValueOf(ptr).Elem()
 	value := reflect.New(to.Type())
@@ -224,7 +224,7 @@ func (r *fieldReader) Read(v []byte, ptr any) error {
 	return nil
 }
 
-// Renamed implements wire.TypedReader.
+// Renamed implements loan.TypedReader.
 func (r *fieldReader) Renamed(v []byte) bool {
 	return slices.ContainsFunc(r.renamed, func(head []byte) bool { return bytes.Contains(v, head) })
 }

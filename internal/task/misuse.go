@@ -8,6 +8,7 @@ import (
 	"reflect"
 
 	"github.com/askback/askback/bolt"
+	"github.com/askback/askback/internal/codec"
 	"github.com/askback/askback/internal/codec/loan"
 	"github.com/askback/askback/internal/codec/wire"
 	"github.com/askback/askback/internal/operator/usercode"
@@ -20,11 +21,12 @@ import (
 // The methods of bolts and writers were checked with the plan.
 func (c *Core) inspectOperator() error {
 	t, lender := c.cfg.Task, &c.outputs.lender
-	if c.op.typed == nil {
-		c.consumer.cursor.Watch(c.outputs.main)
-	}
 	if lender.Lenient {
 		return nil
+	}
+	lender.Typed = codec.FieldReaderOf
+	if c.op.typed == nil {
+		c.consumer.cursor.Watch(c.outputs.main)
 	}
 	var errs []error
 	for _, p := range usercode.Parts(t.Operator.Name, c.op.made) {

@@ -34,6 +34,18 @@ type Lender struct {
 	Shut    bool // no call is running, or there was a misuse
 	Lenient bool // nothing is checked: the task replays the log of a release that did not check
 	Copies  bool // the user's code may keep the bytes of its tuples, so their memory is not used again
+
+	// Typed returns the reader for what ptr points to, or nil. It is how package tuple reaches package codec, which
+	// imports it. It is nil under the rules of a release whose Decode knew package msgpack alone.
+	Typed func(ptr any) TypedReader
+}
+
+// A TypedReader reads what typed steps write into values of one Go type.
+type TypedReader interface {
+	// Read sets all of what ptr points to, or nothing if it fails. The result shares nothing with v.
+	Read(v []byte, ptr any) error
+	// Renamed reports whether v may hold a field whose name in typed steps is not that in package msgpack.
+	Renamed(v []byte) bool
 }
 
 // Nobody is the lender of rows that belong to no task. It is never changed.
