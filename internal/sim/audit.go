@@ -85,7 +85,8 @@ func (m *audit) Step(ev recovery.Event, do *recovery.Actions) {
 	}
 	n := len(do.List)
 	m.Machine.Step(ev, do)
-	if c, ok := m.Machine.(interface{ Check() error }); ok && m.in.core.Err() == nil {
+	failed := m.in.core != nil && m.in.core.Err() != nil // there is no core yet while the operator is prepared
+	if c, ok := m.Machine.(interface{ Check() error }); ok && !failed {
 		if err := c.Check(); err != nil {
 			m.in.w.violate("I9", "%v", err)
 		}

@@ -103,6 +103,12 @@
 //
 //	go test ./internal/sim -run 'TestStreams$' -seeds 20000 -timeout 2h -v
 //
+// # Salt
+//
+// Under Settings.Salted the output of an operator depends on the time and chance that it has got in Prepare.
+//
+//	go test ./internal/sim -run 'TestSalted$' -seeds 20000 -timeout 2h -v
+//
 // # Grants
 //
 // Under Scenario.WithGrants operators seem slow, so windows are full at a few items (rule L3).

@@ -142,6 +142,7 @@ type operator struct {
 	alias msgid.Alias
 	plan  *topology.Task
 	edit  edit
+	salt  uint64 // see Settings.Salted
 
 	journal
 	fold fold
@@ -168,6 +169,9 @@ func (o *operator) Prepare(ctx bolt.Context) error {
 	o.ctx, o.alias = ctx, ctx.Task().Alias
 	o.plan = o.world.plan.Task(o.alias)
 	o.fold.self = o.alias
+	if o.world.scenario.Settings.Salted {
+		o.salt = ctx.Rand() ^ uint64(ctx.Now().UnixNano())
+	}
 	if o.logic.commit {
 		o.staging.open(o.world, ctx.Task())
 	}
@@ -285,7 +289,7 @@ func portOf(t *topology.Task, id msgid.ID) int {
 func (o *operator) chance() chance {
 	return chance{
 		now:  func() uint64 { return o.note(nowMoment, uint64(o.ctx.Now().UnixNano())) },
-		rand: func() uint64 { return o.note(randMoment, o.ctx.Rand()) },
+		rand: func() uint64 { return o.note(randMoment, o.ctx.Rand()^o.salt) },
 		luck: func() uint64 { return o.note(luckMoment, o.world.luck.Uint64()) },
 		edit: o.world.noting(o.edit, o.note),
 	}

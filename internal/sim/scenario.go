@@ -67,6 +67,8 @@ type Settings struct {
 
 	Syncs bool `json:"syncs,omitempty"` // see WithSyncs
 
+	Salted bool `json:"salted,omitempty"` // an operator draws a number in Prepare, and mixes it into all that it draws
+
 	Memory bool `json:"memory,omitempty"` // tasks in one place exchange frames in memory; see package workerchan
 	// Bundles is how many times as fast as the world's the clock of package bundlechan runs, whose
 	// periods are as long as a whole run. 0: workers bundle nothing.

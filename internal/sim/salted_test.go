@@ -1,0 +1,28 @@
+package sim
+
+import "testing"
+
+// TestSalted is TestSweep with operators whose output depends on what they have drawn in Prepare, and a tenth of its
+// schedules. With -seeds it runs that many.
+func TestSalted(t *testing.T) {
+	n := *schedules
+	if n == defaultSchedules {
+		n /= 10
+	}
+	salted := func(seed uint64) Scenario {
+		s := under("backtrack", seed)
+		switch seed % 4 {
+		case 0:
+			s = s.WithStandbys()
+		case 1:
+			s = MovingOf(seed)
+		}
+		s.Settings.Salted = true
+		return s
+	}
+	report := must(Sweep(*origin, n, 1, salted, func(*Result) bool { return true }))
+	t.Logf("\n%v", report)
+	for _, r := range report.Failures[:min(3, len(report.Failures))] {
+		t.Errorf("%v", r)
+	}
+}
