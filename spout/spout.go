@@ -48,7 +48,8 @@ type Spout interface {
 	Seek(position []byte) error
 }
 
-// An Opener receives its context before the first call of Next or Seek.
+// An Opener receives its context before the first call of Next or Seek. Now and Rand then return what they returned
+// to the task's first Open. In a task that logs ahead they return new values.
 type Opener interface {
 	Open(ctx bolt.Context) error
 }

@@ -27,7 +27,7 @@ type preparation struct {
 // prepare has the operator prepare itself. Own is the core's part of the newest snapshot; nil if there is none.
 func (c *Core) prepare(ctx *taskContext, own []byte) error {
 	p := &c.preparation
-	p.running = true
+	p.running = !c.cfg.Task.Operator.LogAhead // such a spout never repeats itself, and its ids must not either
 	p.inherit = func() ([]byte, error) { return c.inheritedPreparation(own) }
 	err := c.prepareOperator(ctx)
 	p.running, p.inherit = false, nil

@@ -220,3 +220,33 @@ func TestLateValuesNameTheStepThatHeldThem(t *testing.T) {
 		}
 	}
 }
+
+// A spout that logs ahead does not repeat its tuples, so the same chance would give new tuples the ids of old ones.
+func TestSpoutThatLogsAheadGetsNewChance(t *testing.T) {
+	h := streamtest.New(t)
+	top := h.Topology()
+	opened := map[string]bool{}
+	note := func(stamp string) { opened[stamp] = true }
+	source := spout.Func(func() spout.Spout { return &notingSpout{note: note} })
+	top.Builder().Spout("spout", source).LogAhead(true).Fields("text")
+	streamtest.Out(h, "out", stream.Read[string](top, "spout"))
+	h.Settle()
+	before := len(opened)
+	h.Kill("spout")
+	h.Finish()
+	if len(opened) <= before {
+		t.Errorf("Open has got %v, want new values after the kill", opened)
+	}
+}
+
+// A notingSpout tells the stamp of each Open.
+type notingSpout struct {
+	stampSpout
+	note func(stamp string)
+}
+
+func (s *notingSpout) Open(c bolt.Context) error {
+	err := s.stampSpout.Open(c)
+	s.note(s.own.stamp)
+	return err
+}
