@@ -2,20 +2,18 @@ package sim
 
 import "testing"
 
-// TestSalted is TestSweep with operators whose output depends on what they have drawn in Prepare, and a tenth of its
+// TestSalted is TestSweep with operators whose output depends on what they have drawn in Prepare, and a fifth of its
 // schedules. With -seeds it runs that many.
 func TestSalted(t *testing.T) {
 	n := *schedules
 	if n == defaultSchedules {
-		n /= 10
+		n /= 5
 	}
 	salted := func(seed uint64) Scenario {
 		s := under("backtrack", seed)
-		switch seed % 4 {
-		case 0:
+		s.Shape, s.Form = []string{"stamping", "restless"}[seed%2], Rows
+		if seed%3 == 0 {
 			s = s.WithStandbys()
-		case 1:
-			s = MovingOf(seed)
 		}
 		s.Settings.Salted = true
 		return s
