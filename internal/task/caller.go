@@ -22,12 +22,21 @@ type caller struct {
 	bolt   bolt.Bolt
 	frames bolt.FrameExecutor
 	lacks  error // see missed
+	last   arrival
 
 	// The keys of the delivered frame, as far as among has needed them.
 	frame  frameID
 	cursor tuple.Cursor
 	hashes []uint64
 	sorted bool // they are all there
+}
+
+// An arrival is the way by which a tuple has come. The next one mostly comes by the same.
+type arrival struct {
+	input  int
+	fields *tuple.Fields
+	edge   *topology.Edge
+	key    int // the field by which the edge groups; -1 unless that is exactly one
 }
 
 type frameID struct {
@@ -43,7 +52,7 @@ func newCaller(t *topology.Task, op *resolved, store *state.Store) *caller {
 	if op.bolt == nil || op.typed != nil || !slices.ContainsFunc(t.In, divides) {
 		return nil
 	}
-	c := &caller{bolt: op.bolt, frames: op.frames}
+	c := &caller{bolt: op.bolt, frames: op.frames, last: arrival{input: -1}}
 	c.Among, c.Missed = c.among, c.missed
 	(*keyed.Store)(store).CalledBy(&c.Caller)
 	return c
@@ -71,15 +80,28 @@ func (c *caller) channel() *topology.Channel { return c.loop.cfg.Task.In[c.loop.
 
 // Execute implements bolt.Bolt.
 func (c *caller) Execute(ctx context.Context, t tuple.Tuple, out bolt.Emitter) error {
-	switch e := c.channel().EdgeOf(t); {
-	case e.Grouping != topology.GroupBy:
-		c.forOthers(e)
-	case len(e.Fields) == 1:
-		c.ForKey(wire.Grouped(t.Raw(e.Fields[0])))
+	by := &c.last
+	if by.fields != t.Fields() || by.input != int(c.loop.work.Input) {
+		*by = c.arrivalOf(t)
+	}
+	switch {
+	case by.key >= 0:
+		c.ForKey(wire.Grouped(t.Raw(by.key)))
+	case by.edge.Grouping == topology.GroupBy:
+		c.ForHome(keyed.Home{Hash: hashOf(by.edge, t), Claim: keyed.Known})
 	default:
-		c.ForHome(keyed.Home{Hash: hashOf(e, t), Claim: keyed.Known})
+		c.forOthers(by.edge)
 	}
 	return c.end(c.bolt.Execute(ctx, t, out))
+}
+
+// arrivalOf looks up the way of a tuple of the delivered frame.
+func (c *caller) arrivalOf(t tuple.Tuple) arrival {
+	by := arrival{input: int(c.loop.work.Input), fields: t.Fields(), edge: c.channel().EdgeOf(t), key: -1}
+	if by.edge.Grouping == topology.GroupBy && len(by.edge.Fields) == 1 {
+		by.key = by.edge.Fields[0]
+	}
+	return by
 }
 
 // ExecuteFrame implements bolt.FrameExecutor.
