@@ -163,8 +163,8 @@ func rollbackCommand() *cobra.Command {
 	var choices savepoint.Choices
 	o := &oneTopology{
 		use: "rollback NAME", short: "Return to the program before the last upgrade, with the present state",
-		long: `Rollback is an upgrade to the program that the topology had before its last one, with that program's arguments
-and numbers of tasks. To keep the present numbers, give that program to "askback upgrade" instead.
+		long: `Rollback is an upgrade to the program that the topology had before its last one, with that program's
+arguments and numbers of tasks. To keep the present numbers, give that program to "askback upgrade" instead.
 It keeps the present secrets.
 The state is that of now: nothing is computed again, and no output is taken back. State that the earlier program has no step for
 stays dormant, unless --drop-state names it. There is one step back: after it, "askback upgrade" names a program.

@@ -14,7 +14,7 @@ import (
 
 // An opening is the first output of a spout or reader of the user's whose position stays the same while it emits.
 //
-// Such a position is right for live input, which goes on by itself. Any other spout begins again when it is restored,
+// Such a position is right for live input, which continues by itself. Any other spout begins again after a restore,
 // and no checksum shows that if nothing is to be replayed. So snapshots hold the opening, and a restored task fails
 //
 //   - if the spout emits the same opening again;
@@ -54,7 +54,7 @@ var (
 		"same while it emits: " + positionRemedy + "; or declare LogAhead(true) on it if its input is live")
 )
 
-const positionRemedy = "return from Position how far it has come, go on from there in Seek, and start with a new log"
+const positionRemedy = "return from Position how far it has come, resume there in Seek, and start with a new log"
 
 // watchOpening follows the restore. A strategy that repeats tuples anyway needs no watch.
 func (l *loop) watchOpening() {

@@ -88,7 +88,7 @@ func (c *Core) inheritedPreparation(own []byte) ([]byte, error) {
 }
 
 // savedPreparation returns the encoded values that a savepoint has for the task of the same index. A step whose state
-// or fields are given up gets new ones, or it might give out the same ids again.
+// or fields are dropped gets new ones, or it might give out the same ids again.
 func (c *Core) savedPreparation() ([]byte, error) {
 	from, t := c.cfg.Start, c.cfg.Task
 	heads, err := from.Heads(c.ctx)
