@@ -43,6 +43,7 @@ func NewCore(ctx context.Context, cfg Config, history *checkpoint.History, env E
 		}
 		return nil, fmt.Errorf("restore task %v: %w", cfg.Task.Alias, err)
 	}
+	c.consumer.decimals = decimalKeys(&c.cfg, cfg.Task.Operator.Inputs...)
 	c.consumer.inheritPoison()
 	c.consumer.planUndo()
 	c.source.watchSpout()
@@ -59,7 +60,6 @@ func assemble(cfg Config) *Core {
 	l := &c.loop
 	c.source.loop, c.sink.loop, c.clock.loop, c.timer.loop = l, l, l, l
 	c.consumer = consumer{loop: l, sink: &c.sink, clock: &c.clock}
-	c.consumer.decimals = decimalKeys(&l.cfg, cfg.Task.Operator.Inputs...)
 	c.snapshots = snapshots{loop: l, source: &c.source, sink: &c.sink, clock: &c.clock}
 	c.savepoints = savepoints{loop: l, snapshots: &c.snapshots}
 	l.phase, l.persist = newPhase(cfg.Orders), c.snapshots.act
