@@ -168,6 +168,22 @@ func TestChangeThatCannotBeSavedIsNamed(t *testing.T) {
 	}
 }
 
+// A writer that is itself a captured map has no field to tag.
+func TestRemedyForACapturedMapWorks(t *testing.T) {
+	type bare map[int]int
+	type tagged struct {
+		got map[int]int `askback:"transient"`
+	}
+	got := map[int]int{}
+	_, refused := start(func() bare { return got })
+	mended, accepted := start(func() tagged { return tagged{got} })
+	mended.got[1]++
+	if _, _, err := refused.Save(); !strings.Contains(fmt.Sprint(err), "keep it in a field with the tag") {
+		t.Errorf("Save returned %v", err)
+	}
+	save(t, accepted)
+}
+
 func TestChangeThatLosesNothingIsAccepted(t *testing.T) {
 	u, set := startUnsavable()
 	for n := range 2 {

@@ -22,7 +22,7 @@ var (
 		"flush it before the call returns, and close it if it compresses; " + orTag)
 	errCaptured = errors.New("is a map that has changed, and cannot be saved because the factory gives the same map " +
 		"to each task: make the map in the factory or in Prepare; if it gathers results for the rest of the program, " +
-		"tag it `askback:\"transient\"`")
+		"keep it in a field with the tag `askback:\"transient\"`")
 )
 
 // entriesOf copies a sync.Map.

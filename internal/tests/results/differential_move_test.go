@@ -49,12 +49,14 @@ func (n *numbers) Next(_ context.Context, out func(int)) error {
 }
 
 // totals is a sink that adds up what it gets of each key.
-type totals map[int]int
+type totals struct {
+	sums map[int]int `askback:"transient"`
+}
 
 func (s totals) New() stream.Writer[stream.Entry[int, int]] { return s }
 
 func (s totals) Write(_ context.Context, e stream.Entry[int, int]) error {
-	s[e.Key] += e.Value
+	s.sums[e.Key] += e.Value
 	return nil
 }
 
@@ -76,7 +78,7 @@ func TestStateMovesBetweenMemoryAndDisk(t *testing.T) {
 	if !nightly.Full() {
 		runs = runs[:3] // each move takes a probation
 	}
-	dir, saved, got := t.TempDir(), "", totals{}
+	dir, saved, got := t.TempDir(), "", map[int]int{}
 	for i, r := range runs {
 		job, drain := new(askback.Job), make(chan struct{})
 		options := []askback.Option{askback.WithJob(job), askback.WithDrain(drain, 0), askback.WithSnapshotEvery(20 * time.Millisecond)}
@@ -99,14 +101,14 @@ func TestStateMovesBetweenMemoryAndDisk(t *testing.T) {
 		}
 		top := stream.New("sums")
 		sums := stream.Reduce(stream.KeyBy(stream.From(top, "in", in), keyOf), "sum", func(a, b int) int { return a + b })
-		stream.To(sums.Parallel(r.tasks).OnDisk(r.disk).Rebalance(), "out", got).Parallel(1)
+		stream.To(sums.Parallel(r.tasks).OnDisk(r.disk).Rebalance(), "out", totals{got}).Parallel(1)
 		report, err := askback.Run(t.Context(), top, append(options, askback.WithDir(dir))...)
 		saving.Wait()
 		if must.Do(t, err); r.by != "savepoint" && report.Moved != (r.by == "handover") {
 			t.Errorf("run %d: Moved is %t", i, report.Moved)
 		}
 	}
-	want := totals{}
+	want := map[int]int{}
 	for n := range each * len(runs) {
 		want[keyOf(n)] += n
 	}
